@@ -46,6 +46,30 @@ fn a_paused_service_stops_at_once_if_the_only_current_replica_loses_power() {
     cluster.assert_intact(client);
 }
 
+/// A client also has a wrong port if its brick ends right after glusterd has named the port.
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_client_on_debian_13_gives_up_a_wrong_port_of_either_brick() {
+    let cluster = Cluster::deploy_on(Lab::up_with(Release::Trixie, &NODES));
+    let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
+    let client = cluster.start_client();
+    for (node, survivor) in [(standby, active), (active, standby)] {
+        Fault::BrickDies.cause(lab, node);
+        cluster.wait_for_record(survivor, survivor);
+        sleep(STEADY_TIME);
+        // The other node's glusterd answers with the port of its own brick.
+        let rule = format!("ip daddr {node}m tcp flags syn tcp dport 24007 dnat to {survivor}m");
+        let table = format!("table ip wrong {{ chain output {{ type nat hook output priority -100; {rule}; }}; }}");
+        lab.sh(active, &format!("nft '{table}' && sleep 7 && nft delete table ip wrong"));
+        let since = lab.sh(active, "date +%s");
+        Fault::BrickDies.repair(lab, node);
+        cluster.wait_until_resynced();
+        let journal = format!("journalctl -u bricklayer-lockstep-data00 --since @{}", since.trim());
+        lab.sh(active, &format!("{journal} | grep 'go_alone:.*up/up.*closed'"));
+    }
+    cluster.assert_undisturbed(client);
+}
+
 /// Pacemaker admits the other node again only after the service has stopped.
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]

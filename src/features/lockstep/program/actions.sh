@@ -21,6 +21,7 @@ do_release() { end_resync && write_record "$((epoch + 1))" both; }
 do_reopen() {
   if is_paused; then
     echo "its pause took too long, at step $step/$peer_step with links $link/$peer_link" >"$volatile/problem"
+    reaches_both || doubts_ports=true
   fi
   write_record "$((epoch + 2))" "$holder"
 }
@@ -30,7 +31,7 @@ do_adopt() {
   write_record "$peer_epoch" "$peer_holder" "$peer_since"
 }
 
-end_resync() { blamed_run=- cool_until=0 && rm -f -- "$volatile/problem" "$volatile/reason"; }
+end_resync() { blamed_run=- cool_until=0 doubts_ports=false && rm -f -- "$volatile/problem" "$volatile/reason"; }
 
 # Pacemaker reports the result, as the fact `peer`. Whoever has turned its fencing off does not want this either.
 do_fence() {

@@ -120,7 +120,7 @@ run_protocol() {
   next_check=0 quick_until=0 woken=false inherited=false permanent_for='' next_beat=0 asking_since=0 trim_at=0
   probed_at=0 probed_for='' announce_at=0 rewound=false has_lost_disk=false was_member=false old_fencing=''
   proposal=- peer_proposal=- confirmation=- syncer='' syncing_for=- propose_at=0 behind=false peer_behind=false
-  brick_pids='' fencer='' calm=false
+  brick_pids='' fencer='' calm=false doubts_ports=false
   unpack_worker && forget_healer || exit
   trap 'woken=true' USR1
   echo "$$" >"$volatile/pid"

@@ -26,6 +26,17 @@ match() {
   case $2 in *:*) echo "ip6 $1 $2" ;; *) echo "ip $1 $2" ;; esac
 }
 
+# print_detour: GlusterFS 11 keeps trying a wrong port of a brick until a connection to it succeeds. These rules lead
+# the first connection to each port to the glusterd of the same host, and the client asks that for the right port.
+# They make the kernel track all connections, so they apply only after a pause in which the client has missed a brick.
+print_detour() {
+  echo 'set tried { type inet_service; flags dynamic; }'
+  echo 'chain detour { type nat hook output priority -100;'
+  print_client_rules sport 'tcp flags syn tcp dport != { 53, 24007 } tcp dport != @tried' \
+    'add @tried { tcp dport } dnat to :24007'
+  echo '}'
+}
+
 # print_firewall: prints the rules for the client's connections, according to `reach`:
 #
 #   both      it reaches both bricks
@@ -36,6 +47,7 @@ match() {
 # go on has closed one. The brick then looks silent, which gives the daemon time to lower the count.
 print_firewall() {
   printf 'table inet %s\ndelete table inet %s\ntable inet %s {\n' "$group" "$group" "$group"
+  if $doubts_ports && [ "$mode-$reach" = paused-both ]; then print_detour; fi
   echo 'chain input { type filter hook input priority -10;'
   if [ "$reach" != current ]; then
     for address in $spare_addresses; do
@@ -58,6 +70,7 @@ print_firewall() {
 set_reach() {
   reach=$1
   save_state && firewall=$(print_firewall) && printf '%s\n' "$firewall" | nft -f - && return
-  firewall=
+  # A kernel without `dnat` refuses the detour.
+  firewall='' doubts_ports=false
   return 1
 }
