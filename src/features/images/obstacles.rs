@@ -86,8 +86,7 @@ fn needs_all_reports(image: &ImageMount<'_>) -> Option<Blocked> {
 /// The rules of the spec apply only while it has the key `image`.
 fn broken_rule(image: &ImageMount<'_>) -> Option<Blocked> {
     let (spec, mount) = (image.cx.spec, Some(image.mount).filter(|it| it.awaits_move && it.image.is_none())?);
-    let (because, _) =
-        rules::other_user(spec, image.name, mount).or_else(|| rules::unsuitable(spec, mount, image.volume))?;
+    let (because, _) = rules::why_no_image(spec, image.name, mount)?;
     Some(refusal(because, "move the files out of the image in an apply of its own first"))
 }
 

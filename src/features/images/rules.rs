@@ -7,15 +7,18 @@ use crate::tools::gluster_options;
 
 pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     for (name, mount) in spec.mounts.iter().filter(|(_, it)| it.image.is_some() && it.state == MountState::Mounted) {
-        let volume = spec.volumes.get(&mount.volume);
-        let problem = other_user(spec, name, mount).or_else(|| unsuitable(spec, mount, volume?));
-        if let Some((message, hint)) = problem {
+        if let Some((message, hint)) = why_no_image(spec, name, mount) {
             findings.error(SpecPath::of(["mounts"]).at(name).at("image"), "image", message, hint);
         }
     }
 }
 
-pub(super) fn other_user(spec: &Spec, name: &MountName, mount: &Mount) -> Option<(String, String)> {
+/// The message and the hint of the first rule that an image in this mount would break.
+pub(super) fn why_no_image(spec: &Spec, name: &MountName, mount: &Mount) -> Option<(String, String)> {
+    other_user(spec, name, mount).or_else(|| unsuitable(spec, mount, spec.volumes.get(&mount.volume)?))
+}
+
+fn other_user(spec: &Spec, name: &MountName, mount: &Mount) -> Option<(String, String)> {
     // A removed service still shows what the mount was for.
     let resources = spec.services.values().flat_map(|service| &service.resources);
     if resources.filter(|resource| matches!(resource, Resource::Mount(it) if it.name == *name)).count() != 1 {
@@ -30,7 +33,7 @@ pub(super) fn other_user(spec: &Spec, name: &MountName, mount: &Mount) -> Option
     Some((message, format!("use another volume for mount {other}, or remove it")))
 }
 
-pub(super) fn unsuitable(spec: &Spec, mount: &Mount, volume: &Volume) -> Option<(String, String)> {
+fn unsuitable(spec: &Spec, mount: &Mount, volume: &Volume) -> Option<(String, String)> {
     let name = &mount.volume;
     if !matches!(volume.replica, Some(2 | 3)) || volume.bricks.len() != volume.set_size() {
         let message = format!("an image needs one set of two or three replicas, which volume {name} is not");

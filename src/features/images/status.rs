@@ -57,9 +57,8 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
 fn exposed_names(spec: &Spec) -> impl Iterator<Item = String> {
     let mounts = spec.present_services().flat_map(|(_, service)| service.mounts(&spec.mounts));
     mounts.filter(|(_, mount)| mount.image.is_none()).filter_map(|(name, mount)| {
-        let volume = spec.volumes.get(&mount.volume).filter(|it| it.replica == Some(3))?;
-        let obstacle = rules::other_user(spec, name, mount).or_else(|| rules::unsuitable(spec, mount, volume));
-        obstacle.is_none().then(|| {
+        let has_three_bricks = spec.volumes.get(&mount.volume)?.replica == Some(3);
+        (has_three_bricks && rules::why_no_image(spec, name, mount).is_none()).then(|| {
             let risk = format!("a heal of volume {} can bring back the old name of a renamed file", mount.volume);
             format!("{risk}: add `image` to mount {name}, unless other machines mount the volume")
         })
