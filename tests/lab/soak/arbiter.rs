@@ -46,9 +46,9 @@ fn series(faults: &[Fault]) {
         dice.wait_up_to(10_000);
         lab.boot_all();
         fault.repair(lab, node);
-        // A brick frees the space of a deleted file in the background.
-        for node in NODES {
-            let has_room = "[ $(df -m --output=avail /glvol00 | tail -n 1) -gt 500 ]";
+        // A brick frees the space of a deleted file in the background. An image keeps its size.
+        for node in NODES.into_iter().filter(|_| std::env::var_os("BRICKLAYER_LAB_IMAGE").is_none()) {
+            let has_room = "[ $(df --output=pcent /glvol00 | tr -dc 0-9) -lt 50 ]";
             lab.wait_until_within(Duration::from_secs(180), node, has_room);
         }
         cluster.run("apply --yes").exits(0);
