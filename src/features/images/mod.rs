@@ -11,6 +11,7 @@ mod rules;
 mod runbook;
 pub(super) mod state;
 mod status;
+mod takeover;
 
 use crate::desired::Spec;
 use crate::desired::roles::{Packages, SpecRules};
@@ -61,7 +62,7 @@ impl ServiceRequirements for Images {
 
 impl TakeoverCheck for Images {
     fn check_takeover(&self, takeover: &Takeover<'_>, gaps: &mut Gaps) {
-        status::check_takeover(takeover, gaps);
+        takeover::check(takeover, gaps);
     }
 }
 

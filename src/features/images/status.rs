@@ -1,6 +1,6 @@
 //! The size and the free space of each image in `status`, and what needs attention.
 
-use super::program::{self, SyncedFiles};
+use super::program::SyncedFiles;
 use super::rules;
 use super::state::ImageMount;
 use crate::desired::Spec;
@@ -8,8 +8,6 @@ use crate::desired::sections::images::ImageSize;
 use crate::features::lockstep::state::MountAgent;
 use crate::model::{ImageStatus, Next, Risk, Status, UnknownReason, human_size};
 use crate::observed::PlanContext;
-use crate::observed::failover::takeover::{Gaps, Takeover};
-use crate::tools::node;
 
 /// An image counts as full with less than this share free, and as nearly full with less than the second.
 const FULL_PERCENT: u64 = 1;
@@ -91,24 +89,4 @@ fn unfinished(image: &ImageMount<'_>) -> Option<String> {
     let apply = suggest(Next::Apply);
     has_old_side
         .then(|| format!("volume {volume} has an unused copy of its files: {apply} removes it while the service runs"))
-}
-
-pub(super) fn check_takeover(&Takeover { cx, name, to, .. }: &Takeover<'_>, gaps: &mut Gaps) {
-    if !ImageMount::all(cx).iter().any(|image| image.service == name && image.in_cib() == Some(true)) {
-        return;
-    }
-    let (facts, files) = (cx.node_facts(to), program::files().map(|(path, _)| path));
-    let packages = facts.known().into_iter().flat_map(|it| {
-        super::packages::needed(cx.spec, it).into_iter().filter(|name| !it.packages.contains_key(*name))
-    });
-    let mut missing: Vec<String> = packages.map(|package| format!("the package {package}")).collect();
-    missing.extend(
-        files
-            .into_iter()
-            .filter(|path| gaps.need(&cx.query(to, &node::text_of(path))) == Some(&None))
-            .map(str::to_owned),
-    );
-    if !missing.is_empty() {
-        gaps.on_node.push(format!("{to} lacks {}: run {}", missing.join(", "), cx.suggest(Next::Apply)));
-    }
 }
