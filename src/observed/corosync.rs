@@ -187,6 +187,15 @@ impl<'a> CorosyncState<'a> {
         Some(left.is_quorate(others().any(|(_, other)| other.has_device_vote())))
     }
 
+    /// Whether `survivor` has quorum once `lost` has failed. The Corosync of `lost` may be dead already, so only that of
+    /// `survivor` is asked. `None` if it does not answer.
+    pub(crate) fn survives_loss(&self, survivor: &NodeName, lost: &NodeName) -> Option<bool> {
+        let membership = self.nodes.get(survivor)?;
+        let mut left = membership.cmap.known()?.clone();
+        left.members.remove(&self.nodes.get(lost)?.id);
+        Some(left.is_quorate(membership.has_device_vote()))
+    }
+
     /// Whether the nodes of the spec have quorum after the members with these IDs have left.
     pub(crate) fn stays_quorate_without(&self, leaving: &[u32]) -> bool {
         self.running().any(|(name, cmap)| {

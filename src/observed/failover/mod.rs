@@ -6,7 +6,7 @@ mod programs;
 mod storage;
 pub(crate) mod takeover;
 
-use super::corosync::quorate_without;
+use super::corosync::CorosyncState;
 use super::pacemaker::PacemakerState;
 use super::roles::StateRoles;
 use super::{PlanContext, database, systemd_units};
@@ -85,7 +85,7 @@ impl<'a> Takeover<'a> {
         if self.pacemaker.cib.property("no-quorum-policy") == Some("ignore") {
             return;
         }
-        match quorate_without(self.cx, from) {
+        match CorosyncState::observed(self.cx).and_then(|corosync| corosync.survives_loss(self.to, from)) {
             Some(true) => {}
             Some(false) => gaps.in_cluster.push(format!("the cluster has no quorum without {from}")),
             None => gaps.unknown.push(format!("the votes without {from} are unknown")),

@@ -51,6 +51,14 @@ fn a_node_cannot_take_over_from_the_moment_its_corosync_dies() {
 }
 
 #[test]
+fn a_dead_corosync_on_the_active_node_does_not_hide_that_the_quorum_device_is_off() {
+    let cluster = Shape(Layout::PairWithQuorumDevice { lockstep: true }, Fencing::Watchdog).deployed();
+    cluster.sim.world().qnetd_off = true;
+    simulator::kill_corosync(&mut cluster.sim.world(), &node("node01"));
+    assert_gap(&cluster, &node("node02"), "the cluster has no quorum without node01");
+}
+
+#[test]
 fn a_node_without_glusterd_cannot_take_over() {
     let cluster = Shape(Layout::Pair { lockstep: false }, Fencing::Hypervisor).deployed();
     cluster.run("node02", "systemctl stop glusterd");
