@@ -88,7 +88,7 @@ pub(crate) fn pacemaker_answers(spec: &Spec) -> Condition {
     subjects::cluster(spec).is(SubjectState::Answering)
 }
 
-/// The condition that the members have elected a DC and have quorum.
+/// The condition that the members have quorum, and have elected a DC that knows all of them.
 pub(crate) fn has_dc(spec: &Spec) -> Condition {
     subjects::cluster(spec).is(SubjectState::LedByDc)
 }

@@ -4,6 +4,7 @@
 //! node before its group exists, and fail on all of them. Only a new service whose database does not exist yet needs a
 //! second transaction (see `stages`).
 
+mod admission;
 pub(crate) mod adopted;
 pub(crate) mod context;
 mod desired_config;
@@ -27,7 +28,7 @@ use std::sync::Arc;
 
 use super::planner::{Assessment, Planner};
 use crate::desired::{check_measured, conditions, subjects};
-use crate::model::{Cause, Next, NodeName, Observed, Place, Request, ServiceName, SpecPath, Step, UnknownReason, Verb};
+use crate::model::{Cause, Next, Observed, Place, Request, ServiceName, SpecPath, Step, UnknownReason, Verb};
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{PlanContext, drained, omitted};
 use crate::plan::rejoin;
@@ -150,14 +151,7 @@ fn configure(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     let RunningCluster { cx, pacemaker } = *cluster;
     let spec = cx.spec;
     found.met(conditions::pacemaker_answers(spec));
-    if pacemaker.has_dc_with_quorum() {
-        found.met(conditions::has_dc(spec));
-    } else {
-        // Without quorum there is no election.
-        let wait = wait_for_election(spec).polling(pacemaker.state_query());
-        found.add_step(wait.requires(conditions::member_joined(spec, &pacemaker.node)));
-    }
-    wait_for_new_members(cluster, found);
+    admission::assess(cluster, found);
     // A request plans its own changes of the configuration.
     if cx.intent.request.is_some() {
         return;
@@ -212,17 +206,6 @@ fn block_object_without_definition(cluster: &RunningCluster<'_>) -> Option<Step>
     let hint =
         format!("add it to the spec again, or remove it with `{}: {{state: absent}}` below `{section}`", what.name);
     Some(Rule::LostDefinition.block(because, hint)?.step(&subjects::cib(spec), Verb::Configure, "configure Pacemaker"))
-}
-
-/// Adds a wait for each node that Pacemaker reports as pending. Such a node cannot run services yet.
-fn wait_for_new_members(cluster: &RunningCluster<'_>, found: &mut Assessment) {
-    let spec = cluster.cx.spec;
-    let state = &cluster.pacemaker.state;
-    let pending = |node: &&NodeName| state.member(node.as_str()).is_some_and(|member| member.pending);
-    for node in spec.nodes.keys().filter(pending) {
-        let subject = subjects::member(spec, node);
-        found.add_step(cluster.wait(&subject, Verb::Admit, format!("Pacemaker to accept {node} as a member")));
-    }
 }
 
 fn frozen_services(cluster: &RunningCluster<'_>) -> BTreeSet<ServiceName> {
