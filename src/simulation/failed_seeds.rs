@@ -47,6 +47,8 @@ pub const DAMAGED_PACEMAKER: &[&[u64]] = &[
     &[4452, 10474, 10544, 12196, 18878, 19760],
     // The run corrects a fence device, and the heal gate opens a few seconds after the fencing.
     &[708],
+    // Pacemaker adds a new node to its configuration between a dry run and the change.
+    &[1799],
 ];
 
 pub const SPEC_DELETIONS: &[&[u64]] = &[
@@ -89,6 +91,8 @@ pub const FAILOVER: &[&[u64]] = &[
     &[28, 219],
     // The first fence level hangs, and the second comes after the deadline of the heal gate.
     &[667, 984],
+    // Corosync has just died on the active node, and the quorum device is off.
+    &[1696],
 ];
 
 pub const RANDOM_LIFE: &[&[u64]] = &[
@@ -96,4 +100,6 @@ pub const RANDOM_LIFE: &[&[u64]] = &[
     &[10, 30, 50],
     // A database is converted.
     &[80, 90],
+    // A node with a replica in lockstep is retired.
+    &[150],
 ];

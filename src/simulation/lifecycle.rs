@@ -76,13 +76,18 @@ impl RandomVolume {
         self.sets = sets;
     }
 
+    /// The nodes with a replica in lockstep. The database needs lockstep if only two nodes have bricks.
+    fn lockstep_nodes(&self) -> BTreeSet<char> {
+        let nodes: BTreeSet<char> = self.sets.iter().flatten().filter_map(|brick| brick.chars().next()).collect();
+        if self.has_database && nodes.len() == 2 { nodes } else { BTreeSet::new() }
+    }
+
     fn text(&self, with_absent: bool) -> String {
         let (size, present) = (self.sets[0].len(), self.sets.concat());
         let absent: Vec<&str> =
             self.used.iter().filter(|it| with_absent && !present.contains(it)).map(String::as_str).collect();
         let arbiter = if self.has_arbiter { ", arbiter: 1" } else { "" };
-        let is_pair = present.iter().map(|brick| &brick[..1]).collect::<BTreeSet<_>>().len() == 2;
-        let lockstep = if is_pair && self.has_database { ", lockstep: true" } else { "" };
+        let lockstep = if self.lockstep_nodes().is_empty() { "" } else { ", lockstep: true" };
         format!("replica: {size}{arbiter}{lockstep} | {} | {}", present.join(" "), absent.join(" "))
     }
 }
@@ -167,7 +172,15 @@ impl RandomLife {
             return self.change_bricks();
         }
         let retired = *self.rng.pick(&self.volume.nodes);
+        let is_in_lockstep = self.volume.lockstep_nodes().contains(&retired);
         self.volume.retire(retired, &mut self.rng);
+        // Such a replica must move first, see `docs/retire-node.md`.
+        if is_in_lockstep {
+            self.cluster.set_spec(&self.text(true));
+            self.cluster.assert_refused(&[&format!("remove `state: absent` from n{retired}")]);
+            self.cluster.set_spec(&self.text(true).replace(", state: absent", ""));
+            self.complete(None);
+        }
         self.apply();
     }
 

@@ -116,6 +116,8 @@ impl ChangingVolume<'_> {
         let shaped = conditions::volume_shaped(self.name);
         if let Some(grow) = found.steps.iter_mut().find(|step| self.grows(step)) {
             grow.work = Work::Blocked(blocked);
+            // A refused retirement changes nothing, so `keep_only` must not keep the preparations.
+            grow.requires.clear();
             grow.provides.push(shaped.clone());
         } else {
             let summary = Sentence::new("remove the old bricks").of_volume(self.name);
