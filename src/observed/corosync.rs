@@ -208,7 +208,7 @@ impl<'a> CorosyncState<'a> {
     /// The node ID of a Corosync member that is not in the spec, and that this run does not retire.
     pub(crate) fn member_not_in_spec(&self) -> Option<u32> {
         let is_retired = |cmap: &Cmap, id: u32| {
-            let has_id = |name| cmap.keys.get(&format!("nodelist.node.{name}.nodeid")) == Some(&id.to_string());
+            let has_id = |name: &NodeName| cmap.id_of(name.as_str()) == Some(id);
             self.cx.intent.request.is_none() && self.spec().absent.nodes.iter().any(has_id)
         };
         let is_stranger = |cmap, id| self.by_id(id).is_none() && !is_retired(cmap, id);

@@ -132,6 +132,12 @@ pub struct Cmap {
 }
 
 impl Cmap {
+    /// The ID of the node that has this name in the configuration.
+    #[must_use]
+    pub fn id_of(&self, name: &str) -> Option<u32> {
+        self.keys.get(&format!("nodelist.node.{name}.nodeid"))?.parse().ok()
+    }
+
     /// The IDs of all configured nodes.
     #[must_use]
     pub fn nodes(&self) -> BTreeSet<u32> {
