@@ -9,6 +9,9 @@ use crate::lab::timing::lockstep::with_image::IMAGE_SPEC;
 const IMAGE: &str = "    image: {size: 1GiB}\n";
 const IS_IMAGE: &str = "grep -q '^/dev/bricklayer/data00 /gldata00 xfs' /proc/mounts";
 const IS_COPYING: &str = "pidof rsync";
+const START_COPY: &str = "/usr/local/lib/bricklayer/image start data00 move in -";
+/// With few changes, rsync ends within a second, so the node itself watches for it.
+const KILL_RSYNC: &str = "timeout 60 sh -c 'until kill -KILL $(pidof rsync) 2>/dev/null; do sleep 0.01; done'";
 /// It keeps the size and the time of the file, so rsync alone would skip it.
 const CHANGE_QUIETLY: &str = "cd /gldata00/files && touch -r 1/100 /run/time && \
     head -c 100 /dev/urandom | dd of=1/100 conv=notrunc,fsync status=none && touch -r /run/time 1/100";
@@ -45,13 +48,11 @@ fn files_move_in_and_out_under_load_despite_a_killed_run_and_a_power_cut() {
     lab.sh(cluster.active_and_standby().0, CHANGE_QUIETLY);
     let files = digest(lab, cluster.active_and_standby().0, "/gldata00");
     let start_copy = || {
-        lab.sh("node01", "/usr/local/lib/bricklayer/image start data00 move in -");
+        lab.sh("node01", START_COPY);
         cluster.wait_until("node01", "grep -qv starting /run/bricklayer/image-data00/progress");
     };
     // A copy that has failed may have left files without their contents, so the next one must not trust its listing.
-    start_copy();
-    cluster.wait_until("node01", "test -e /glvol00/brick/.bricklayer-image/listing-in && pidof rsync");
-    lab.sh("node01", "kill -KILL $(pidof rsync)");
+    lab.sh("node01", &format!("{START_COPY} && {KILL_RSYNC} && test -e /glvol00/brick/.bricklayer-image/listing-in"));
     cluster.wait_until("node01", "systemctl is-active bricklayer-image-data00 | grep -x inactive");
     lab.sh("node01", r#"head -n 1 /glvol00/brick/.bricklayer-image/disk | grep '"claim": "job .*"needs_check": true'"#);
     start_copy();
