@@ -181,8 +181,7 @@ impl<'a> CorosyncState<'a> {
         if membership.is_off() {
             return Some(true);
         }
-        let mut left = membership.cmap.known()?.clone();
-        left.members.remove(&membership.id);
+        let left = membership.cmap.known()?.without(&[membership.id]);
         let others = || self.nodes.iter().filter(|(name, _)| **name != node);
         Some(left.is_quorate(others().any(|(_, other)| other.has_device_vote())))
     }
@@ -191,18 +190,13 @@ impl<'a> CorosyncState<'a> {
     /// `survivor` is asked. `None` if it does not answer.
     pub(crate) fn survives_loss(&self, survivor: &NodeName, lost: &NodeName) -> Option<bool> {
         let membership = self.nodes.get(survivor)?;
-        let mut left = membership.cmap.known()?.clone();
-        left.members.remove(&self.nodes.get(lost)?.id);
+        let left = membership.cmap.known()?.without(&[self.nodes.get(lost)?.id]);
         Some(left.is_quorate(membership.has_device_vote()))
     }
 
     /// Whether the nodes of the spec have quorum after the members with these IDs have left.
     pub(crate) fn stays_quorate_without(&self, leaving: &[u32]) -> bool {
-        self.running().any(|(name, cmap)| {
-            let mut left = cmap.clone();
-            left.members.retain(|id| !leaving.contains(id));
-            left.is_quorate(self.nodes[name].has_device_vote())
-        })
+        self.running().any(|(name, cmap)| cmap.without(leaving).is_quorate(self.nodes[name].has_device_vote()))
     }
 
     /// The node ID of a Corosync member that is not in the spec, and that this run does not retire.

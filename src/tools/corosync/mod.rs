@@ -138,6 +138,14 @@ impl Cmap {
         self.keys.get(&format!("nodelist.node.{name}.nodeid"))?.parse().ok()
     }
 
+    /// The state after the members with these IDs have left.
+    #[must_use]
+    pub fn without(&self, leaving: &[u32]) -> Self {
+        let mut left = self.clone();
+        left.members.retain(|id| !leaving.contains(id));
+        left
+    }
+
     /// The IDs of all configured nodes.
     #[must_use]
     pub fn nodes(&self) -> BTreeSet<u32> {
