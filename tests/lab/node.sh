@@ -174,7 +174,10 @@ node_in() {
   node_is_running "$node" || die "$node is off; run 'lab boot $node' first"
   ! node_is_machine "$node" || machine_in "$node" "$@"
   leader=$(node_leader "$node") || die "$node is powering on or off; try again"
-  exec nsenter --target "$leader" --all -- env -i \
+  # The shell waits for the command. nsenter would stop itself for good when a shutdown stops all processes for a moment,
+  # and the node cannot power off until the command is reaped.
+  # shellcheck disable=SC2016 # expanded by the inner shell
+  exec nsenter --target "$leader" --all --no-fork -- /bin/sh -c '"$@"; exit' sh env -i \
     HOME=/root TERM="${TERM:-dumb}" LANG=C.UTF-8 \
     PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin "$@"
 }

@@ -12,6 +12,7 @@ mod etc_hosts;
 mod first_apply;
 mod first_cluster;
 pub mod interrupted;
+mod lab_commands;
 pub mod membership;
 mod migration;
 mod office;
