@@ -112,13 +112,12 @@ mod tests {
 
     use super::*;
 
-    /// The limit only ends a test that has failed.
     async fn is_triggered(triggers: &mut SystemTriggers) -> bool {
-        timeout(Duration::from_secs(30), triggers.next()).await == Ok(Trigger::Files)
+        timeout(Duration::from_secs(1), triggers.next()).await == Ok(Trigger::Files)
     }
 
     #[tokio::test]
-    async fn a_written_replaced_or_deleted_file_triggers() {
+    async fn a_written_replaced_or_deleted_file_triggers_within_a_second() {
         let folder = tempfile::tempdir().unwrap();
         let (file, other) = (folder.path().join("a.yaml"), folder.path().join(".a.yaml.swp"));
         fs::write(&file, "one").unwrap();
@@ -160,7 +159,7 @@ mod tests {
         sleep(DEBOUNCE * 2).await;
         while timeout(DEBOUNCE, triggers.next()).await.is_ok() {}
         fs::read(&file).unwrap();
-        assert!(timeout(DEBOUNCE * 5, triggers.next()).await.is_err(), "reading the file caused a trigger");
+        assert!(!is_triggered(&mut triggers).await, "reading the file caused a trigger");
     }
 
     #[tokio::test]
