@@ -4,7 +4,6 @@ use lockstep_model::{Model, Operation, RULES, Scenario, check, check_safety};
 
 const QUICK: [Scenario; 5] =
     [Scenario::HungDaemon, Scenario::Takeover, Scenario::Session, Scenario::Failover, Scenario::Restless(0)];
-const TWO_FAULTS: [Scenario; 1] = [Scenario::Faults(2)];
 
 /// The conditions of the rules that matter only after two faults.
 const RARE_RULES: [&str; 7] = [
@@ -50,12 +49,6 @@ fn every_common_rule_is_necessary() {
 }
 
 #[test]
-#[ignore = "needs half a minute"]
-fn every_rare_rule_is_necessary() {
-    assert_necessary(true, &TWO_FAULTS);
-}
-
-#[test]
 fn weaker_rules_are_unsafe_after_one_fault() {
     // Claim without fencing.
     assert_unsafe(changed(r#"are_both_current && [ "$peer" = off ]"#, "are_both_current && ! is_member"), &QUICK);
@@ -76,34 +69,47 @@ fn shorter_actions_are_unsafe_after_one_fault() {
 }
 
 #[test]
-#[ignore = "needs half a minute"]
-fn weaker_rules_are_unsafe_after_two_faults() {
-    // Open the gate and claim without trust.
-    assert_unsafe(Model::new(&RULES.replace("{ $trusted && ", "{ ").replace("  $trusted && ", "  ")), &TWO_FAULTS);
-    // Trust any record once the peer is off.
-    assert_unsafe(changed(r#"{ [ "$current" = me ] && [ "$peer" = off ]; }"#, r#"[ "$peer" = off ]"#), &TWO_FAULTS);
-    // Accept a replica from a snapshot.
-    assert_unsafe(Model::new(&RULES.replace("$peer_restored", "false").replace("$restored", "false")), &TWO_FAULTS);
-    // Trust the marks after a power cut.
-    assert_unsafe(changed("then compares=all", "then :"), &TWO_FAULTS);
-    // Go alone before the node with the current replica has the record.
-    assert_unsafe(changed(r#" && { [ "$current" = me ] || agree; }"#, ""), &TWO_FAULTS);
-}
-
-#[test]
-#[ignore = "needs half a minute"]
-fn shorter_actions_are_unsafe_after_two_faults() {
-    assert_unsafe(without("greet", Operation::RestartResync), &TWO_FAULTS);
-    assert_unsafe(without("seal", Operation::RaiseCount), &TWO_FAULTS);
-    assert_unsafe(without("heal", Operation::SyncBrick), &TWO_FAULTS);
-    assert_unsafe(without("sync", Operation::SyncBrick), &TWO_FAULTS);
-}
-
-#[test]
 fn a_counterexample_shows_the_problem_the_fault_and_the_facts() {
     let counterexample = check(&mut changed("  when claim peer_is_off\n", ""), Scenario::Session).unwrap_err();
     let text = format!("{counterexample:?}");
     for part in ["the service stays down", "(fault)", "view=Off", "peer=off"] {
         assert!(text.contains(part), "{part} is not in {text}");
+    }
+}
+
+/// Repeats the check of two faults for each mutation. `tests/soak/model` runs it.
+mod soak {
+    use super::{Model, Operation, RULES, Scenario, assert_necessary, assert_unsafe, changed, without};
+
+    const TWO_FAULTS: [Scenario; 1] = [Scenario::Faults(2)];
+
+    #[test]
+    #[ignore = "needs half a minute"]
+    fn every_rare_rule_is_necessary() {
+        assert_necessary(true, &TWO_FAULTS);
+    }
+
+    #[test]
+    #[ignore = "needs half a minute"]
+    fn weaker_rules_are_unsafe_after_two_faults() {
+        // Open the gate and claim without trust.
+        assert_unsafe(Model::new(&RULES.replace("{ $trusted && ", "{ ").replace("  $trusted && ", "  ")), &TWO_FAULTS);
+        // Trust any record once the peer is off.
+        assert_unsafe(changed(r#"{ [ "$current" = me ] && [ "$peer" = off ]; }"#, r#"[ "$peer" = off ]"#), &TWO_FAULTS);
+        // Accept a replica from a snapshot.
+        assert_unsafe(Model::new(&RULES.replace("$peer_restored", "false").replace("$restored", "false")), &TWO_FAULTS);
+        // Trust the marks after a power cut.
+        assert_unsafe(changed("then compares=all", "then :"), &TWO_FAULTS);
+        // Go alone before the node with the current replica has the record.
+        assert_unsafe(changed(r#" && { [ "$current" = me ] || agree; }"#, ""), &TWO_FAULTS);
+    }
+
+    #[test]
+    #[ignore = "needs half a minute"]
+    fn shorter_actions_are_unsafe_after_two_faults() {
+        assert_unsafe(without("greet", Operation::RestartResync), &TWO_FAULTS);
+        assert_unsafe(without("seal", Operation::RaiseCount), &TWO_FAULTS);
+        assert_unsafe(without("heal", Operation::SyncBrick), &TWO_FAULTS);
+        assert_unsafe(without("sync", Operation::SyncBrick), &TWO_FAULTS);
     }
 }
