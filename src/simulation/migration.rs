@@ -125,7 +125,7 @@ pub fn assert_survives_a_cold_start(cluster: &Cluster) {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/soak/simulation` runs it"]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn each_change_under_a_database_keeps_all_files_and_the_next_failover() {
     for (from, to) in [
         ("replica: 3 | 1a 2a 3a", "replica: 2, lockstep: true | 1a 2a | 3a"),

@@ -12,7 +12,7 @@
 //! - If `status` reports that a service can fail over, each failure that it names ends in a failover.
 //! - These tests fail if any dependency or safety rule is removed from the planner.
 //!
-//! `cargo test` ignores the slow sweeps. `tests/gate` runs a few of them, and `tests/soak/simulation` all.
+//! `cargo test` ignores the slow sweeps. `tests/gate` runs a few seeds of each, and `tests/soak/simulation` any number.
 //! Both also run the seeds that have ever failed.
 
 mod adoption;
@@ -71,7 +71,7 @@ fn apply_converges_after_random_faults() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/soak/simulation` runs it"]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn running_every_command_twice_gives_the_same_cluster() {
     check_seeds(10, failed_seeds::RUN_TWICE, "running_every_command_twice_gives_the_same_cluster", |seed| {
         let (scenario, once) = Scenario::random_and_undisturbed(seed)?;
@@ -81,7 +81,7 @@ fn running_every_command_twice_gives_the_same_cluster() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/soak/simulation` runs it"]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn a_small_cluster_converges_after_a_fault_at_any_command() {
     check_seeds(60, &[], "a_small_cluster_converges_after_a_fault_at_any_command", |seed| {
         harness::with_paused_clock(SingleFault::of_seed(seed)?.converges())
@@ -89,7 +89,7 @@ fn a_small_cluster_converges_after_a_fault_at_any_command() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/soak/simulation` runs it"]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn a_pacemaker_cluster_is_created_without_fencing_and_converges_after_random_faults() {
     let name = "a_pacemaker_cluster_is_created_without_fencing_and_converges_after_random_faults";
     check_seeds(4, &[], name, |seed| {
@@ -99,7 +99,7 @@ fn a_pacemaker_cluster_is_created_without_fencing_and_converges_after_random_fau
 }
 
 #[test]
-#[ignore = "a sweep; `tests/soak/simulation` runs it"]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn the_first_plan_contains_every_step_to_create_a_cluster() {
     check_seeds(10, &[], "the_first_plan_contains_every_step_to_create_a_cluster", |seed| {
         let scenario = if seed.is_multiple_of(2) { Scenario::with_pacemaker(seed) } else { Scenario::small(seed) };
@@ -108,7 +108,7 @@ fn the_first_plan_contains_every_step_to_create_a_cluster() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/soak/simulation` runs it"]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn apply_converges_on_a_damaged_pacemaker_cluster() {
     check_seeds(14, failed_seeds::DAMAGED_PACEMAKER, "apply_converges_on_a_damaged_pacemaker_cluster", |seed| {
         let scenario = Scenario::damaged_with_pacemaker(seed);
@@ -117,7 +117,7 @@ fn apply_converges_on_a_damaged_pacemaker_cluster() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/soak/simulation` runs it"]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn the_same_inputs_give_the_same_plan_and_the_same_seed_gives_the_same_run() {
     check_seeds(10, &[], "the_same_inputs_give_the_same_plan_and_the_same_seed_gives_the_same_run", |seed| {
         let scenario = Scenario::random(seed);
@@ -129,7 +129,7 @@ fn the_same_inputs_give_the_same_plan_and_the_same_seed_gives_the_same_run() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/soak/simulation` runs it"]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn two_operators_never_change_the_cluster_at_the_same_time() {
     check_seeds(10, failed_seeds::TWO_OPERATORS, "two_operators_never_change_the_cluster_at_the_same_time", |seed| {
         let (scenario, alone) = Scenario::random_and_undisturbed(seed)?;
@@ -138,7 +138,7 @@ fn two_operators_never_change_the_cluster_at_the_same_time() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/soak/simulation` runs it"]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn applying_each_edit_of_a_spec_gives_the_same_cluster_as_applying_only_the_last() {
     check_seeds(10, &[], "applying_each_edit_of_a_spec_gives_the_same_cluster_as_applying_only_the_last", |seed| {
         harness::with_paused_clock(scenario::edits_lead_to_the_same_cluster(seed))
@@ -146,7 +146,7 @@ fn applying_each_edit_of_a_spec_gives_the_same_cluster_as_applying_only_the_last
 }
 
 #[test]
-#[ignore = "a sweep; `tests/soak/simulation` runs it"]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn a_rejected_command_or_an_unreadable_reply_blocks_only_dependent_steps() {
     check_seeds(
         10,
@@ -165,10 +165,15 @@ fn a_rejected_command_or_an_unreadable_reply_blocks_only_dependent_steps() {
     );
 }
 
-#[test]
-#[ignore = "takes minutes; `tests/soak/simulation` runs it"]
-fn every_dependency_and_safety_rule_of_the_planner_is_needed() {
-    if let Err(message) = mutations::check_all_detected(280, 59) {
-        panic!("{message}");
+/// Repeats the faults for each mutation. `tests/soak/simulation` runs it.
+mod soak {
+    use super::mutations;
+
+    #[test]
+    #[ignore = "takes minutes"]
+    fn every_dependency_and_safety_rule_of_the_planner_is_needed() {
+        if let Err(message) = mutations::check_all_detected(280, 59) {
+            panic!("{message}");
+        }
     }
 }

@@ -73,7 +73,7 @@ pub fn assert_healthy(cluster: &Cluster) {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/soak/simulation` runs it"]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn each_shape_stops_and_starts_without_fencing_with_or_without_a_power_cut() {
     for (shape, _) in SHAPES {
         for loses_power in [false, true] {
@@ -119,7 +119,7 @@ fn a_stopped_cluster_is_left_alone_and_keeps_its_disabled_services() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/soak/simulation` runs it"]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn an_interrupted_stop_or_start_can_be_continued_or_cancelled_also_after_a_power_cut() {
     let (running, stopped) = (PAIR.deployed(), PAIR.deployed());
     fulfil(&stopped, STOP);

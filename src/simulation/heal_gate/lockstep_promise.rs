@@ -24,7 +24,7 @@ fn assert_fails(result: &Result<(), String>, violation: &str) {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/soak/simulation` runs it"]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn lockstep_keeps_every_acknowledged_write_after_any_faults_and_the_service_recovers() {
     let name = "lockstep_keeps_every_acknowledged_write_after_any_faults_and_the_service_recovers";
     check_seeds(10, &[failed_seeds::LOCKSTEP, failed_seeds::HEAL_GATE].concat(), name, |seed| {

@@ -25,8 +25,6 @@ mod script_comparison;
 mod simulated_clients;
 mod takeover_deadline;
 
-use std::sync::Mutex;
-
 use fault_run::{FaultRun, FencingMode};
 use fixture::Fixture;
 use gate_checks::GateChecks;
@@ -61,7 +59,7 @@ fn causes(fixture: &Fixture, removed: Option<GateRule>, expected: &[&str]) -> bo
 }
 
 #[test]
-#[ignore = "a sweep; `tests/soak/simulation` runs it"]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn the_heal_gate_prevents_a_start_from_a_stale_replica_after_any_faults_and_the_service_recovers() {
     let name = "the_heal_gate_prevents_a_start_from_a_stale_replica_after_any_faults_and_the_service_recovers";
     check_seeds(10, failed_seeds::HEAL_GATE, name, |seed| {
@@ -73,7 +71,7 @@ fn the_heal_gate_prevents_a_start_from_a_stale_replica_after_any_faults_and_the_
 /// the service, each on its own replica. Even then, no service starts from a replica that another member reports as
 /// stale. One instance stops when the nodes reconnect, and the cluster recovers unless it is in split-brain.
 #[test]
-#[ignore = "a sweep; `tests/soak/simulation` runs it"]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn with_false_success_of_fencing_no_service_starts_from_a_replica_that_is_known_to_be_stale() {
     let name = "with_false_success_of_fencing_no_service_starts_from_a_replica_that_is_known_to_be_stale";
     check_seeds(10, failed_seeds::FALSE_FENCING, name, |seed| {
@@ -133,17 +131,24 @@ fn without_a_heal_gate_the_same_faults_start_the_service_from_a_stale_replica() 
     assert!(causes(Fixture::without_gate(), None, &HARM), "no seed fails, so the checks are too weak");
 }
 
-#[test]
-#[ignore = "takes minutes; `tests/soak/simulation` runs it"]
-fn every_rule_of_the_heal_gate_is_needed() {
-    let needless = Mutex::new(Vec::new());
-    seeds::for_each_number(GateRule::ALL.len() as u64, |number| {
-        let rule = GateRule::ALL[usize::try_from(number).expect("there are few rules")];
-        let expected = if rule == GateRule::Reopening { &OUTAGE[..] } else { &HARM };
-        if !causes(Fixture::with_gate(), Some(rule), expected) {
-            needless.lock().expect("no thread panics while it holds the lock").push(rule);
-        }
-    });
-    let needless = needless.into_inner().expect("no thread panics while it holds the lock");
-    assert!(needless.is_empty(), "no seed fails without {needless:?}");
+/// Repeats the faults for each mutation. `tests/soak/simulation` runs it.
+mod soak {
+    use std::sync::Mutex;
+
+    use super::{Fixture, GateRule, HARM, OUTAGE, causes, seeds};
+
+    #[test]
+    #[ignore = "takes minutes"]
+    fn every_rule_of_the_heal_gate_is_needed() {
+        let needless = Mutex::new(Vec::new());
+        seeds::for_each_number(GateRule::ALL.len() as u64, |number| {
+            let rule = GateRule::ALL[usize::try_from(number).expect("there are few rules")];
+            let expected = if rule == GateRule::Reopening { &OUTAGE[..] } else { &HARM };
+            if !causes(Fixture::with_gate(), Some(rule), expected) {
+                needless.lock().expect("no thread panics while it holds the lock").push(rule);
+            }
+        });
+        let needless = needless.into_inner().expect("no thread panics while it holds the lock");
+        assert!(needless.is_empty(), "no seed fails without {needless:?}");
+    }
 }
