@@ -111,6 +111,7 @@ disk_loops() {
 disk_device() {
   local device
   device=$(disk_loops "$1")
+  if [[ -z $device && $1 == */vdb.img && -d ${1%/*}/sectors ]]; then device=$(sectors_attach "$1"); fi
   [[ -n $device ]] || device=$(losetup --find --show "$1")
   printf '%s' "$device"
 }
@@ -125,4 +126,5 @@ disks_attached() {
 disks_detach() {
   local device
   for device in $(disks_attached "$1"); do losetup --detach "$device"; done
+  admin_daemon_stop "$1/sectors"
 }

@@ -12,6 +12,7 @@ without a name, which a crash can leave and no client can find. Nothing may writ
 --no-data leaves out sizes and contents, which an arbiter does not have.
 """
 
+import errno
 import os
 import stat
 import sys
@@ -19,6 +20,8 @@ import uuid
 import zlib
 from collections.abc import Iterator
 from pathlib import Path
+
+BLOCK = 1 << 16
 
 
 def gfid(path: Path) -> str:
@@ -36,11 +39,24 @@ def is_directory(path: Path) -> bool:
     return stat.S_ISDIR(path.lstat().st_mode)
 
 
+def next_block(file: int, offset: int) -> int:
+    try:
+        return os.lseek(file, offset, os.SEEK_DATA) // BLOCK * BLOCK
+    except OSError as error:
+        if error.errno != errno.ENXIO:
+            raise
+        return -1
+
+
 def checksum(path: Path) -> str:
-    value = 0
-    with path.open("rb") as file:
-        while block := file.read(1 << 20):
-            value = zlib.crc32(block, value)
+    """Covers the blocks that are not zero, and their places. So it need not read what was never written."""
+    value = offset = 0
+    with path.open("rb", buffering=0) as file:
+        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_RANDOM)
+        while (offset := next_block(file.fileno(), offset)) >= 0 and (block := os.pread(file.fileno(), BLOCK, offset)):
+            if block != bytes(len(block)):
+                value = zlib.crc32(block, zlib.crc32(b"%d" % offset, value))
+            offset += BLOCK
     return f"{value:08x}"
 
 

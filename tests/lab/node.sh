@@ -6,6 +6,7 @@
 #   lower prepared            the path of its system, and whether its creation is complete
 #   journal                   its systemd journal, which a power cut leaves complete
 #   loops                     the files of its loop devices
+#   sectors                   its bad sectors, if it can have any
 #   addresses                 the commands for `ip` that set its addresses when it boots
 #   pid console.log           the PID of its keeper, and its console output
 
@@ -182,15 +183,31 @@ node_in() {
     PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin "$@"
 }
 
+node_shut_down() {
+  node_is_running "$1" || return 0
+  kill -s RTMIN+4 "$(node_leader "$1")" # systemd's signal for a shutdown
+  await 120 node_is_off "$1" || die "$1 did not shut down; run 'lab cut $1' and 'lab boot $1'"
+}
+
 # Disconnects the cables first, so that no process can close its connections or report the errors of its disks.
 node_cut() {
   local node=$1
   node_is_running "$node" || return 0
   node_link "$node" down
+  node_freeze "$node" 1
   disks_lose_unsynced "$(node_dir "$node")"
+  node_freeze "$node" 0
   node_kill "$node"
   loops_release "$(node_dir "$node")"
   watchdog_stop "$node"
+}
+
+# The disks lose power one after the other. No process may store its reaction to the first one on the next.
+node_freeze() {
+  local group
+  for group in $(node_groups "$1"); do
+    { echo "$2" >"$group/payload/cgroup.freeze"; } 2>/dev/null || true
+  done
 }
 
 # The lock keeps a fence device from booting the node during the copy.

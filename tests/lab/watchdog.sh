@@ -19,8 +19,7 @@ node_watchdog() {
     /usr/bin/python3 "$LAB_HOME/watchdog.py" "$dir" "$LAB_HOME/lab" reset "$node"
   await 30 watchdog_runs "$node" || die "the watchdog of $node did not start; see $dir/log"
   node_is_running "$node" || return 0
-  kill -s RTMIN+4 "$(node_leader "$node")" # systemd's signal for a shutdown
-  await 120 node_is_off "$node" || die "$node did not shut down; run 'lab cut $node' and 'lab boot $node'"
+  node_shut_down "$node"
   node_boot "$node"
 }
 
