@@ -26,8 +26,7 @@ pub struct ChangeArgs {
     /// Only show what the command would do
     #[arg(long)]
     pub dry_run: bool,
-    /// End the run after this time, also if a command still runs. The default does not end a resync or heal that
-    /// makes progress
+    /// End the run after this time, also if a command still runs. The default counts from the last progress
     #[arg(long, value_name = "TIME", default_value = "10m", value_parser = TimeLimitParser)]
     pub timeout: TimeLimit,
     /// The output format

@@ -358,6 +358,7 @@ impl Session<'_> {
                     }
                 }
             } else {
+                self.deadline.complete(&id, now);
                 self.done.push(done);
             }
         }
