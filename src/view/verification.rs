@@ -5,7 +5,7 @@ use crate::model::{ReplicaDifference, ReplicaDifferenceKind, Verification, Verif
 
 #[must_use]
 pub fn report(VerifyReport { volume, saved, verification, .. }: &VerifyReport, style: TextStyle) -> String {
-    let Verification { ended, contents, entries, bytes, different, differences, .. } = verification;
+    let Verification { ended, contents, entries, bytes, different, differences, unreadable, .. } = verification;
     let mut page = WrappedText::new(style);
     let (paint, verdict) = verdict(verification);
     page.paragraph(0, 2, &[(Paint::Strong, &format!("volume {volume}:")), (paint, &verdict)]);
@@ -16,6 +16,13 @@ pub fn report(VerifyReport { volume, saved, verification, .. }: &VerifyReport, s
     }
     if *different > differences.len() {
         page.paragraph(2, 2, &[(Paint::Plain, &format!("and {} more", different - differences.len()))]);
+    }
+    for node in unreadable {
+        let still_fails = differences.iter().any(|it| {
+            it.kind == ReplicaDifferenceKind::Unreadable && it.nodes.first().is_some_and(|group| group.contains(node))
+        });
+        let problem = if still_fails { "cannot read some blocks" } else { "could not read some blocks at first" };
+        page.paragraph(0, 2, &[(Paint::Plain, &format!("{node} {problem}; check its disk"))]);
     }
     let data = if *contents { format!("with {}", human_size(*bytes)) } else { "without contents".to_owned() };
     page.paragraph(0, 2, &[(Paint::Plain, &format!("compared {} {data} at {ended}", count(*entries, "file")))]);
@@ -42,6 +49,7 @@ fn describe(ReplicaDifference { kind, nodes, .. }: &ReplicaDifference) -> String
     let property = match kind {
         ReplicaDifferenceKind::Missing => return format!("only on {first}"),
         ReplicaDifferenceKind::ExtraLink => return format!("only on {first}, as a hard link to another file"),
+        ReplicaDifferenceKind::Unreadable => return format!("cannot be read on {first}"),
         ReplicaDifferenceKind::Type => "types",
         ReplicaDifferenceKind::Id => "ids",
         ReplicaDifferenceKind::Target => "targets",

@@ -29,12 +29,14 @@ impl VerifiedCluster {
     }
 
     #[track_caller]
-    fn run(&self, args: &str, code: i32, part: &str) {
+    fn run(&self, args: &str, code: i32, part: &str) -> String {
         let words: Vec<&str> = args.split(' ').collect();
         let output = run(&self.0.path().join("c.yaml"), &self.0.path().join("state"), &words);
         let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
         assert_eq!(output.status.code(), Some(code), "{args}\n{text}");
-        assert!(text.split_whitespace().collect::<Vec<_>>().join(" ").contains(part), "{part}\n{text}");
+        let unwrapped = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(unwrapped.contains(part), "{part}\n{text}");
+        unwrapped
     }
 
     fn world<T>(&self, change: impl FnOnce(&mut World) -> T) -> T {
@@ -80,6 +82,42 @@ fn a_difference_degrades_the_cluster_until_it_is_repaired() {
         cluster.run("plan", 0, "no changes");
         cluster.run("volume verify v", 0, "no differences");
     }
+}
+
+#[test]
+fn a_result_names_the_nodes_with_read_errors() {
+    let cluster = VerifiedCluster::deploy(&POOL.replace(", KEYS", ""));
+    let store = |rest: &str| {
+        let head = r#""formatVersion": 1, "ended": "2026-01-01T00:00:00Z", "contents": true, "entries": 1, "bytes": 1"#;
+        let result = format!(r#"{{{head}, "busy": 0, {rest}}}"#);
+        cluster.world(|world| world.node_mut(&"a".into()).put("/var/lib/bricklayer/verify/v/result", &result, "600"));
+    };
+    let store_unreadable = |nodes: &str| {
+        let difference = format!(r#"{{"path": "/f", "kind": "unreadable", "nodes": {nodes}}}"#);
+        store(&format!(r#""different": 1, "differences": [{difference}], "unreadable": ["a"]"#));
+    };
+    // The earlier release stored no `unreadable`.
+    store(r#""different": 0, "differences": []"#);
+    cluster.run("volume verify v --last", 0, "no differences compared");
+    store(r#""different": 0, "differences": [], "unreadable": ["a"]"#);
+    cluster.run("volume verify v --last", 0, "a could not read some blocks at first; check its disk");
+    store_unreadable(r#"[["a"], ["b", "c"]]"#);
+    cluster.run("volume verify v --last", 2, "/f cannot be read on a a cannot read some blocks; check its disk");
+    cluster.run("volume verify v --last", 2, "--repair --from b");
+    store_unreadable(r#"[["a", "b", "c"]]"#);
+    cluster.run("volume verify v --last", 2, "no node can read all of /f");
+}
+
+#[test]
+fn status_asks_for_a_full_comparison_if_refused_writes_may_have_been_missed() {
+    let cluster = VerifiedCluster::deploy(&page("specs/quickstart.yaml"));
+    let watched = "/var/lib/bricklayer/lockstep/data/watched";
+    cluster.world(|world| world.node_mut(&"node01".into()).put(watched, "1767225600  ", "600"));
+    let notice = "an earlier release did not notice if a disk refused a write to volume data";
+    cluster.run("volume verify data --quick", 0, "");
+    cluster.run("status", 0, notice);
+    cluster.run("volume verify data", 0, "");
+    assert!(!cluster.run("status", 0, "").contains(notice));
 }
 
 #[test]

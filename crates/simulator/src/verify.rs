@@ -14,6 +14,7 @@ use crate::{File, NodeName, Output, World};
 pub(crate) const PROGRAM: &str = "/usr/local/lib/bricklayer/verify";
 const STORED: &str = "/var/lib/bricklayer/verify/";
 const VOLATILE: &str = "/run/bricklayer/verify-";
+const LOCKSTEP: &str = "/var/lib/bricklayer/lockstep/";
 const TICK_MS: u64 = 300_000;
 
 impl World {
@@ -156,6 +157,13 @@ pub(crate) fn query(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     for (path, file) in &node.files {
         if let Some(volume) = path.strip_prefix(VOLATILE).and_then(|rest| rest.strip_suffix("/job")) {
             line("job", volume, &file.text);
+        }
+        if let Some(volume) = path.strip_prefix(LOCKSTEP).and_then(|rest| rest.strip_suffix("/watched")) {
+            let last_full = node.files.get(&format!("{STORED}{volume}/last-full"));
+            let was_taken_over = file.text.split_whitespace().next().is_some_and(|time| time != "0");
+            if was_taken_over && last_full.is_none_or(|it| it.written_ms < file.written_ms) {
+                line("unverified", volume, "-");
+            }
         }
     }
     for volume in &stored_volumes(world, at) {

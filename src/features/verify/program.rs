@@ -9,9 +9,10 @@ use crate::tools::node;
 pub(crate) const FILE: &str = "/usr/local/lib/bricklayer/verify";
 const REMOVE: Script = script!("remove-verify", "remove-verify.sh");
 const HEAD: &str = concat!("#!/usr/bin/python3 -I\n", include_str!("verifier/__init__.py"));
-const MODULES: [&str; 7] = [
+const MODULES: [&str; 8] = [
     include_str!("verifier/tree.py"),
     include_str!("verifier/pace.py"),
+    include_str!("verifier/contents.py"),
     include_str!("verifier/comparison.py"),
     include_str!("verifier/bricks.py"),
     include_str!("verifier/repair.py"),

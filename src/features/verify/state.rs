@@ -27,6 +27,8 @@ pub(crate) struct VerifyState {
     pub(crate) result: Option<Result<Verification, &'static str>>,
     /// The number of the lockstep record.
     pub(super) epoch: Option<u64>,
+    /// Whether an earlier release may have missed refused writes since the last full comparison.
+    pub(super) is_unverified: bool,
 }
 
 /// The progress of a comparison or a repair.
@@ -38,6 +40,18 @@ pub(crate) struct VerifyJob {
     /// The folder in which a repair has saved the versions.
     pub(crate) saved: Option<String>,
     pub(crate) failure: Option<String>,
+    /// The nodes that have had read errors.
+    #[serde(default)]
+    pub(crate) unreadable: Vec<String>,
+    pub(crate) skipped: Option<UnrepairedFile>,
+}
+
+/// A file that a repair has skipped, because its source has no readable version.
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct UnrepairedFile {
+    pub(crate) path: String,
+    /// The nodes that can read their whole version.
+    pub(crate) readers: Vec<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
@@ -62,8 +76,15 @@ impl VerifyState {
             Observed::Pending(_) => return Err(UnknownReason::Unreadable(node.clone(), "a program is missing".into())),
             Observed::Unknown(why) => return Err(why),
         };
-        let differences = state.result.iter_mut().flatten().flat_map(|result| &mut result.differences);
-        for host in differences.flat_map(|difference| &mut difference.nodes).flatten() {
+        let of_result = state.result.iter_mut().flatten().flat_map(|result| {
+            let groups = result.differences.iter_mut().flat_map(|difference| &mut difference.nodes);
+            groups.flatten().chain(&mut result.unreadable)
+        });
+        let of_job = state
+            .job
+            .iter_mut()
+            .flat_map(|job| job.skipped.iter_mut().flat_map(|file| &mut file.readers).chain(&mut job.unreadable));
+        for host in of_result.chain(of_job) {
             if let Some(node) = cx.spec.nodes.keys().find(|node| cx.spec.is_called(node, host)) {
                 *host = node.to_string();
             }
@@ -90,6 +111,7 @@ fn read(output: &Output) -> Result<BTreeMap<String, VerifyState>, ReadError> {
             "job" => state.job = serde_json::from_str(value).ok(),
             "result" => state.result = Some(read_result(value)),
             "epoch" => state.epoch = value.parse().ok(),
+            "unverified" => state.is_unverified = true,
             _ => return Err(ReadError::Garbled(kind.to_owned())),
         }
     }

@@ -19,6 +19,12 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
         };
         status.notices.extend(schedule_notice(cx, name, volume, &state));
         let verify = |flag| cx.intent.arguments.command(format_args!("volume verify {name}{flag}"));
+        if state.is_unverified && volume.state == VolumeState::Started {
+            status.notices.push(format!(
+                "an earlier release did not notice if a disk refused a write to volume {name}: run `{}` once",
+                verify("")
+            ));
+        }
         match &state.result {
             Some(Ok(result)) if result.different > 0 => degraded.push(format!(
                 "the replicas of volume {name} differ; `{}` lists the files, and `{}` saves and repairs them",

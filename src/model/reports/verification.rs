@@ -31,7 +31,7 @@ pub struct Verification {
     pub contents: bool,
     /// The number of files, directories and links that were found.
     pub entries: usize,
-    /// The number of bytes that were compared.
+    /// The number of bytes that were compared, without the ranges that no replica has written.
     pub bytes: u64,
     /// How many entries were deleted, moved or changed too quickly to compare them.
     pub busy: usize,
@@ -39,6 +39,9 @@ pub struct Verification {
     pub different: usize,
     /// Up to 100 of the entries that differ.
     pub differences: Vec<ReplicaDifference>,
+    /// The nodes that could not read some blocks, even if a later read succeeded. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unreadable: Vec<String>,
 }
 
 /// A name for which the replicas differ.
@@ -49,7 +52,8 @@ pub struct ReplicaDifference {
     pub path: String,
     /// The first property that differs.
     pub kind: ReplicaDifferenceKind,
-    /// The nodes, in groups that agree. For `missing` and `extraLink`, the first group has the name.
+    /// The nodes, in groups that agree. For `missing` and `extraLink`, the first group has the name. For
+    /// `unreadable`, the first group cannot read the file.
     pub nodes: Vec<Vec<String>>,
 }
 
@@ -77,4 +81,6 @@ pub enum ReplicaDifferenceKind {
     Size,
     /// The contents of a file.
     Contents,
+    /// A replica cannot read a part of the file.
+    Unreadable,
 }

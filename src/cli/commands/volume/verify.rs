@@ -15,8 +15,11 @@ use crate::cli::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat};
 use crate::desired::sections::verify::ReadRate;
 use crate::desired::{Brick, Volume};
 use crate::features::verify::program;
-use crate::features::verify::state::{VerifyJob, VerifyPhase, VerifyState, comparing_node};
-use crate::model::{AbsPath, ChangeOutcome, Next, NodeName, Verdict, VerifyReport, VolumeName, human_size};
+use crate::features::verify::state::{UnrepairedFile, VerifyJob, VerifyPhase, VerifyState, comparing_node};
+use crate::model::{
+    AbsPath, ChangeOutcome, Next, NodeName, ReplicaDifference, ReplicaDifferenceKind, Verdict, VerifyReport,
+    VolumeName, human_size,
+};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::PacemakerState;
@@ -97,7 +100,7 @@ impl VerifyCommand<'_> {
             let actions = repair.into_iter().chain([format!("compare the replicas of volume {name} on {node}")]);
             return print_actions(&args.options, ui, cluster, actions.collect());
         }
-        let mut saved = None;
+        let (mut saved, mut skipped, mut unreadable) = (None, None, Vec::new());
         if let Some((source, words)) = repair {
             let question = format!("Replace the files that differ with their versions on {source}?");
             if !args.options.confirm_on_terminal(ui, &question)? {
@@ -106,7 +109,10 @@ impl VerifyCommand<'_> {
             let Some(state) = self.job(ui, &source, &words).await? else {
                 return self.timed_out(ui, &format!("the repair continues on {source}"), "");
             };
-            saved = state.job.and_then(|job| job.saved).map(|folder| format!("{source}:{folder}"));
+            if let Some(job) = state.job {
+                saved = job.saved.map(|folder| format!("{source}:{folder}"));
+                (skipped, unreadable) = (job.skipped, job.unreadable);
+            }
         }
         let state = if args.last {
             Some(last)
@@ -117,9 +123,13 @@ impl VerifyCommand<'_> {
             let saved = saved.map(|saved| format!(", and the old versions are in {saved}")).unwrap_or_default();
             return self.timed_out(ui, &format!("the comparison continues on {node}{saved}"), " --last");
         };
-        let verification = state.result.unwrap_or(Err("does not exist")).map_err(|why| {
+        let mut verification = state.result.unwrap_or(Err("does not exist")).map_err(|why| {
             CliError::new(format!("the last comparison of volume {name} {why}")).hint(format!("run {}", self.again("")))
         })?;
+        // The comparison after a repair no longer finds the read errors that were repaired.
+        verification.unreadable.append(&mut unreadable);
+        verification.unreadable.sort();
+        verification.unreadable.dedup();
         let report = VerifyReport { cluster: cluster.name().clone(), volume: name.clone(), saved, verification };
         ui.data(&match args.options.output {
             OutputFormat::Json => Document::new(&report, cluster.label()).text(),
@@ -128,13 +138,40 @@ impl VerifyCommand<'_> {
         if report.verification.different == 0 {
             return Ok(Exit::Success);
         }
-        ui.hint(&if args.repair {
-            "repeat the repair without `--quick`; if two replicas agree, name one of their nodes with `--from`"
-                .to_owned()
-        } else {
-            format!("to save all versions and make the replicas equal, run {}", self.again(" --repair"))
-        });
+        if !args.repair {
+            skipped = self.predict_skipped(&report.verification.differences).await;
+        }
+        ui.hint(&self.hint(skipped.as_ref()));
         Ok(Exit::Differs)
+    }
+
+    /// The first file, if a repair without `--from` would skip all files because of read errors.
+    async fn predict_skipped(&self, differences: &[ReplicaDifference]) -> Option<UnrepairedFile> {
+        if differences.iter().any(|it| it.kind != ReplicaDifferenceKind::Unreadable) {
+            return None;
+        }
+        let readers = |difference: &ReplicaDifference| difference.nodes.get(1).cloned().unwrap_or_default();
+        let source = self.cluster.query(|cx| self.source(cx)).await;
+        if source.is_ok_and(|(source, _)| differences.iter().flat_map(readers).any(|node| node == source.as_str())) {
+            return None;
+        }
+        let file = differences.iter().find(|it| it.nodes.len() > 1).or_else(|| differences.first())?;
+        Some(UnrepairedFile { path: file.path.clone(), readers: readers(file) })
+    }
+
+    fn hint(&self, skipped: Option<&UnrepairedFile>) -> String {
+        match skipped.map(|file| (&file.path, file.readers.first())) {
+            Some((path, Some(node))) => {
+                let command = self.again(&format!(" --repair --from {node}"));
+                format!("{node} can read all of {path}; to repair it from there, run {command}")
+            }
+            Some((path, None)) => format!("no node can read all of {path}; restore it from a backup"),
+            None if self.args.repair => {
+                "repeat the repair without `--quick`; if two replicas agree, name one of their nodes with `--from`"
+                    .to_owned()
+            }
+            None => format!("to save all versions and make the replicas equal, run {}", self.again(" --repair")),
+        }
     }
 
     fn timed_out(&self, ui: &mut Ui, state: &str, flags: &str) -> Result<Exit, CliError> {

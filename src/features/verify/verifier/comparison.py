@@ -2,6 +2,7 @@
 
 A change reaches the bricks at different moments. So a mismatch is only a suspect at first. It is dropped as soon as the
 replicas are seen to agree, and is a difference only if nothing about the file changes during all rechecks.
+No change explains a read error, so that is a difference even in a busy file.
 """
 
 import errno
@@ -10,8 +11,10 @@ import os
 import stat
 from collections.abc import Hashable, Iterator, Sequence
 from contextlib import ExitStack
+from itertools import chain
 from typing import Callable, NamedTuple, Optional
 
+from .contents import data_blocks, read_block
 from .pace import BLOCK, ENTRY_COST, Pace
 from .tree import GONE, Entry, Names, NoVerdict, Tree, printable
 
@@ -29,12 +32,16 @@ class Mismatch(NamedTuple):
     """What each replica has, by its position in the set. An arbiter has no size and no contents."""
     entries: Sequence[Optional[Entry]] = ()
     offset: int = 0
-    """The contents are equal up to here."""
+    """The contents are equal up to here, except for the failed blocks."""
     shared_path: Names = ()
     """For an extra link, a name of the same file that all replicas have."""
+    failed_blocks: tuple[int, ...] = ()
+    """The offsets of the unreadable blocks before `offset`."""
+    digests: Optional[dict[int, Hashable]] = None
+    """For an unreadable file, what each replica has in the first readable block that differs."""
 
     def groups(self) -> list[list[int]]:
-        """The replicas that agree with each other. If a name is missing, those that have it come first."""
+        """The replicas that agree with each other. Those that have a missing name, or a read error, come first."""
         groups: dict[Hashable, list[int]] = {True: []}
         for position, value in self.values.items():
             groups.setdefault(value, []).append(position)
@@ -61,6 +68,8 @@ class Comparison:
         self.different = self.busy = 0
         self.unsettled: list[Mismatch] = []
         """What has differed in every check, but was changing."""
+        self.unreadable: set[str] = set()
+        """The hosts that have had a read error, even if a recheck has succeeded."""
         self._suspects: list[Mismatch] = []
         self._roots: list[Names] = [()]
 
@@ -115,7 +124,9 @@ class Comparison:
             self._expect_change(path, error)
             return ()
 
-    def _compare(self, path: Names, entries: Sequence[Optional[Entry]], offset: int = 0) -> Optional[Mismatch]:
+    def _compare(
+        self, path: Names, entries: Sequence[Optional[Entry]], offset: int = 0, failed_blocks: tuple[int, ...] = ()
+    ) -> Optional[Mismatch]:
         if not entries:
             return Mismatch(path, "changing", {})
         found = [entry for entry in entries if entry]
@@ -128,36 +139,75 @@ class Comparison:
         for kind in ("type", "id", "target", "owner", "mode", "attributes", "size"):
             values = {at: getattr(it, kind) for at, it in enumerate(found) if kind != "size" or self.trees[at].has_data}
             if differ(values):
-                return Mismatch(path, kind, values, entries, offset)
+                return Mismatch(path, kind, values, entries, offset, failed_blocks=failed_blocks)
+        if not self.contents or not found[0].size:
+            return None
         try:
-            return self._compare_contents(path, found, offset) if self.contents and found[0].size else None
+            return self._compare_contents(path, found, offset, failed_blocks)
         except OSError as error:
             self._expect_change(path, error)
             return Mismatch(path, "changing", {})
 
-    def _compare_contents(self, path: Names, entries: Sequence[Entry], start: int) -> Optional[Mismatch]:
-        size = entries[0].size
+    def _compare_contents(
+        self, path: Names, entries: Sequence[Entry], start: int, failed_before: Sequence[int]
+    ) -> Optional[Mismatch]:
+        size = equal_until = entries[0].size
+        unreadable: set[int] = set()
+        failed_blocks: list[int] = []
+        digests: dict[int, Hashable] = {}
         with ExitStack() as stack:
             files = {}
             for at, tree in enumerate(self.trees):
                 if tree.has_data:
                     files[at] = tree.open(path)
                     stack.callback(os.close, files[at])
-            for offset in range(start, size, BLOCK):
+            for offset in chain((it for it in failed_before if it < size), data_blocks(files.values(), start, size)):
                 length = min(BLOCK, size - offset)
-                # Each block has to agree only once, so a file that is always being written can be compared too.
-                for _ in range(3):
-                    self.pace.spend(length)
-                    blocks = {at: os.pread(file, length, offset) for at, file in files.items()}
-                    if not differ({**blocks}):
-                        break
+                blocks = self._read_blocks(files, offset, length)
+                if None in blocks.values():
+                    unreadable.update(at for at, block in blocks.items() if block is None)
+                    if not digests:
+                        failed_blocks.append(offset)
+                elif digests:
+                    # Only the search for bad sectors continues. A recheck compares these blocks.
+                    continue
+                elif differ({**blocks}):
+                    equal_until = offset
+                    digests = {at: hashlib.sha256(it or b"").digest() for at, it in blocks.items()}
+                    if not unreadable:
+                        return Mismatch(path, "contents", digests, entries, offset)
                 else:
-                    digests: dict[int, Hashable] = {at: hashlib.sha256(it).digest() for at, it in blocks.items()}
-                    return Mismatch(path, "contents", digests, entries, offset)
-                self.pace.bytes += length
-        return None
+                    self.pace.bytes += length
+        if not unreadable:
+            return None
+        self.unreadable.update(self.trees[at].host for at in unreadable)
+        values: dict[int, Hashable] = {at: at in unreadable for at in files}
+        return Mismatch(path, "unreadable", values, entries, equal_until, (), tuple(failed_blocks), digests)
+
+    def _read_blocks(self, files: dict[int, int], offset: int, length: int) -> dict[int, Optional[bytes]]:
+        # Each block has to agree only once, so a file that is always being written can be compared too.
+        for _ in range(3):
+            self.pace.spend(length)
+            blocks = {at: read_block(file, offset, length) for at, file in files.items()}
+            if None in blocks.values() or not differ({**blocks}):
+                break
+        return blocks
+
+    def _recheck_unreadable(self, require_settled: Callable[[], None]) -> list[Mismatch]:
+        """Gives lockstep time to rewrite the blocks. A mismatch that shows up then still gets all its rechecks."""
+        unreadable = [it for it in self._suspects if it.kind == "unreadable"]
+        self._suspects = [it for it in self._suspects if it.kind != "unreadable"]
+        for seconds in RECHECK_PAUSES:
+            if unreadable:
+                self.pace.pause(seconds)
+                require_settled()
+            rechecked = [new for new in map(self._compare_again, unreadable) if new]
+            unreadable = [it for it in rechecked if it.kind == "unreadable"]
+            self._suspects += [it for it in rechecked if it.kind != "unreadable"]
+        return unreadable
 
     def _recheck(self, require_settled: Callable[[], None]) -> None:
+        unreadable = [(it, True) for it in self._recheck_unreadable(require_settled)]
         suspects, self._suspects = [(suspect, True) for suspect in self._suspects], []
         for seconds in RECHECK_PAUSES:
             if suspects:
@@ -166,8 +216,8 @@ class Comparison:
             rechecked = ((self._compare_again(old), old, is_stable) for old, is_stable in suspects)
             suspects = [(new, is_stable and new == old) for new, old, is_stable in rechecked if new]
         require_settled()
-        for suspect, is_stable in suspects:
-            if not is_stable or suspect.is_changing():
+        for suspect, is_stable in unreadable + suspects:
+            if suspect.kind != "unreadable" and (not is_stable or suspect.is_changing()):
                 self.busy += 1
                 self.unsettled.append(suspect)
                 continue
@@ -184,7 +234,8 @@ class Comparison:
             self._roots.append(old.path)
             return None
         is_same_file = [it and it.id for it in entries] == [it and it.id for it in old.entries]
-        new = self._compare(old.path, entries, old.offset if is_same_file else 0)
+        offset, failed_blocks = (old.offset, old.failed_blocks) if is_same_file else (0, ())
+        new = self._compare(old.path, entries, offset, failed_blocks)
         # Writes to the file through another name do not explain a missing name, but repeated renames do.
         is_still_missing = new and new.kind == old.kind == "missing" and is_same_file
         return old if is_still_missing and new != old and self._stays_missing(old) else new

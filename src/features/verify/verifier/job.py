@@ -11,9 +11,9 @@ from pathlib import Path
 from typing import Any
 
 from .bricks import Brick, is_settled, mounted, read_sets, require_settled, uses_lockstep
-from .comparison import MOST_DIFFERENCES, Comparison
+from .comparison import MOST_DIFFERENCES, Comparison, Mismatch
 from .pace import Pace
-from .repair import blame, remove_names, repairable, save_versions
+from .repair import UnrepairedFile, blame, remove_names, repairable, save_versions, unreadable_on_source
 from .tree import NoVerdict, printable
 
 MOST_LISTED = 100
@@ -58,9 +58,10 @@ class Job:
         self.contents = arguments[0] == "full" or bool(last.get("contents") and last.get("different"))
         self.pace = Pace(int(arguments[1]), self.report)
         self.state: dict[str, object] = {"arguments": arguments, "phase": "comparing"}
+        self.unreadable: set[str] = set()
 
     def report(self, **changes: object) -> None:
-        self.state.update(changes, entries=self.pace.entries, bytes=self.pace.bytes)
+        self.state.update(changes, entries=self.pace.entries, bytes=self.pace.bytes, unreadable=sorted(self.unreadable))
         store(volatile_folder(self.volume) / "job", json.dumps(self.state))
 
     def run(self) -> None:
@@ -82,6 +83,7 @@ class Job:
             comparison = Comparison(trees, self.contents, self.pace)
             comparison.run(lambda: require_settled(self.volume, trees))
             yield comparison
+            self.unreadable |= comparison.unreadable
 
     def _verify(self) -> None:
         began, different, busy = int(time.time()), 0, 0
@@ -103,6 +105,7 @@ class Job:
             "busy": busy,
             "different": different,
             "differences": listed,
+            "unreadable": sorted(self.unreadable),
         }
         store(stored_folder(self.volume) / "result", json.dumps(result))
         if self.contents:
@@ -118,19 +121,27 @@ class Job:
             with self._compared(bricks, is_writable=True) as comparison:
                 if comparison.different > MOST_DIFFERENCES:
                     raise NoVerdict(f"more than {MOST_DIFFERENCES} files differ; replace the damaged brick instead")
-                differences = repairable(comparison.differences, source, comparison.unsettled)
-                if not differences:
+                skipped = unreadable_on_source(comparison, source)
+                if not self._select(comparison, source, skipped):
                     continue
                 folder = self._saved_folder(parent)
                 self.report(phase="saving", saved=str(folder))
-                save_versions(comparison, folder / f"set{number}")
+                skipped += save_versions(comparison, folder / f"set{number}", source)
                 subprocess.run(["sync", "--file-system", folder], check=True)
-                print(f"saved all versions of {comparison.different} files in {folder}")
+                print(f"saved all readable versions of {comparison.different} files in {folder}")
+                differences = self._select(comparison, source, skipped)
                 require_settled(self.volume, comparison.trees)
                 self.report(phase="healing")
                 remove_names(comparison, differences, source)
                 blame(bricks, differences, source)
                 self._await_heal(comparison)
+
+    def _select(self, comparison: Comparison, source: int, skipped: Sequence[UnrepairedFile]) -> list[Mismatch]:
+        """Returns the differences to repair, and records a skipped file for the hint."""
+        if skipped:
+            example = max(skipped, key=lambda it: bool(it.readers))
+            self.state["skipped"] = {"path": printable(example.path), "readers": example.readers}
+        return repairable(comparison.differences, source, comparison.unsettled + [it.difference for it in skipped])
 
     def _saved_folder(self, parent: Path) -> Path:
         """Only root can enter it, because the copies lack the protection of their directories."""

@@ -6,11 +6,13 @@ import shutil
 import stat
 import struct
 import uuid
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
+from typing import NamedTuple
 
 from .bricks import Brick
 from .comparison import Comparison, Mismatch
+from .contents import read_block
 from .pace import BLOCK, ENTRY_COST, Pace
 from .tree import Names, NoVerdict, Tree, printable
 
@@ -20,32 +22,66 @@ HIGH = 0x10000
 """So high that no change under way can take a counter to zero."""
 
 
-def repairable(differences: Sequence[Mismatch], source: int, unsettled: Sequence[Mismatch] = ()) -> list[Mismatch]:
-    """Leaves out the files for which most replicas agree against the source, and those that cannot be saved."""
+class UnrepairedFile(NamedTuple):
+    """A file that is not repaired, because the source has no readable version of it."""
+
+    difference: Mismatch
+    path: Names
+    """The path of the difference, or a path below it."""
+    readers: list[str]
+    """The hosts that can read their whole version."""
+
+
+def repairable(differences: Sequence[Mismatch], source: int, excluded: Sequence[Mismatch] = ()) -> list[Mismatch]:
+    """Leaves out the excluded files, and those for which most replicas agree against the source."""
 
     def is_outvoted(difference: Mismatch) -> bool:
+        if difference.kind == "unreadable":
+            difference = difference._replace(values=difference.digests or {})
         return any(source not in group and 2 * len(group) > len(difference.values) for group in difference.groups())
 
-    lost = [it for it in differences if it.kind != "extraLink" and is_outvoted(it)] + list(unsettled)
+    lost = [it for it in differences if it.kind != "extraLink" and is_outvoted(it)] + list(excluded)
     # A heal of a directory covers all of its names.
     paths, directories = {it.path for it in lost}, {it.path[:-1] for it in lost if it.kind in OF_NAMES}
     kept = (it for it in differences if it.path not in paths)
     return [it for it in kept if it.kind not in OF_NAMES or it.path[:-1] not in directories]
 
 
-def save_versions(comparison: Comparison, folder: Path) -> None:
+def unreadable_on_source(comparison: Comparison, source: int) -> list[UnrepairedFile]:
+    return [
+        UnrepairedFile(it, it.path, [comparison.trees[at].host for at, has_failed in it.values.items() if not has_failed])
+        for it in comparison.differences
+        if it.kind == "unreadable" and it.values[source]
+    ]
+
+
+def save_versions(comparison: Comparison, folder: Path, source: int) -> list[UnrepairedFile]:
+    """Also finds the read errors that a comparison misses, because it stops at the first difference in a file."""
+    skipped = []
     for difference in comparison.differences:
-        for tree in comparison.trees:
+        failed: dict[Names, list[int]] = {}
+        for at, tree in enumerate(comparison.trees):
             if tree.has_data:
                 copies = folder / tree.host
                 try:
-                    save(tree, difference.path, copies, difference.kind in OF_NAMES, comparison.pace)
+                    for path in save(tree, difference.path, copies, difference.kind in OF_NAMES, comparison.pace):
+                        print(f"{printable(path)} cannot be read on {tree.host}, so that version is not saved")
+                        comparison.unreadable.add(tree.host)
+                        failed.setdefault(path, []).append(at)
                 except OSError as error:
                     name = printable(difference.path)
                     raise NoVerdict(f"{name} cannot be saved in {copies}: {error.strerror}") from error
+        for path, positions in failed.items():
+            name = os.fsdecode(b"/".join(path))
+            readers = [tree.host for tree in comparison.trees if (folder / tree.host / name).is_file()]
+            # Without a reader, a heal could delete the only version, which is not saved.
+            if source in positions or not readers:
+                skipped.append(UnrepairedFile(difference, path, readers))
+    return skipped
 
 
-def save(tree: Tree, path: Names, copies: Path, with_children: bool, pace: Pace) -> None:
+def save(tree: Tree, path: Names, copies: Path, with_children: bool, pace: Pace) -> Iterator[Names]:
+    """Yields the files that it leaves out because of a read error."""
     pace.spend(ENTRY_COST)
     entry = tree.entry(path)
     if entry is None:
@@ -57,9 +93,11 @@ def save(tree: Tree, path: Names, copies: Path, with_children: bool, pace: Pace)
     if entry.type == stat.S_IFDIR:
         copy.mkdir(exist_ok=not copy.is_symlink())
         for child in tree.children(path) if with_children else ():
-            save(tree, child, copies, True, pace)
+            yield from save(tree, child, copies, True, pace)
     elif entry.type == stat.S_IFREG:
-        copy_contents(tree.open(path), copy, pace)
+        if not copy_contents(tree.open(path), copy, pace):
+            yield path
+            return
     elif entry.type == stat.S_IFLNK:
         os.symlink(entry.target, copy)
     else:
@@ -72,9 +110,13 @@ def save(tree: Tree, path: Names, copies: Path, with_children: bool, pace: Pace)
     os.utime(copy, ns=(entry.times[0], entry.times[0]), follow_symlinks=False)
 
 
-def copy_contents(file: int, copy: Path, pace: Pace) -> None:
+def copy_contents(file: int, copy: Path, pace: Pace) -> bool:
+    """Returns false after a read error, and leaves no partial copy."""
     with open(file, "rb", buffering=0) as original, copy.open("xb") as output:
-        while block := original.read(BLOCK):
+        while (block := read_block(original.fileno(), output.tell(), BLOCK)) != b"":
+            if block is None:
+                copy.unlink()
+                return False
             pace.spend(len(block))
             disk = shutil.disk_usage(copy)
             if disk.free < min(disk.total // 10, 2 << 30):
@@ -85,6 +127,7 @@ def copy_contents(file: int, copy: Path, pace: Pace) -> None:
             else:
                 output.write(block)
         output.truncate()
+    return True
 
 
 def outdated(difference: Mismatch, source: int) -> list[int]:
@@ -122,7 +165,7 @@ def blame(bricks: Sequence[Brick], differences: Sequence[Mismatch], source: int)
         if local.status(path) is None or difference.kind == "extraLink":
             continue
         # The counters are for data, metadata and entries. With the first, a directory is compared as a whole.
-        is_of_data = difference.kind in ("size", "contents")
+        is_of_data = difference.kind in ("size", "contents", "unreadable")
         counters = (HIGH, 0, HIGH) if is_of_name else (HIGH, 0, 0) if is_of_data else (0, HIGH, 0)
         place = local.locate(path)
         for at in outdated(difference, source):
