@@ -234,6 +234,7 @@ impl StateNormalizer<'_> {
                 indexed_ms: _,
                 image: _,
                 syncs_shards: _,
+                reserved_bytes: _,
             } = directory;
             let volume = volume_id.as_ref().map_or("none", |id| self.volume_name(id));
             format!(

@@ -8,7 +8,8 @@ WORK=$(mktemp -d /tmp/bricklayer-bench.XXXXXX)
 REPLICAS=${REPLICAS:-2}
 mapfile -t NODES < <(seq -f node0%g "$REPLICAS")
 readonly ROOT WORK NODES BRICKLAYER=${BRICKLAYER:-$ROOT/target/release/bricklayer} ADDRESS=192.168.7.99
-export LAB_NAME=resync$REPLICAS LAB_DIR=/var/tmp/bricklayer-lab.resync$REPLICAS LAB_BRICK_SIZE=16G
+export LAB_NAME=resync$REPLICAS LAB_DIR=/var/tmp/bricklayer-lab.resync$REPLICAS
+export LAB_BRICK_SIZE=${LAB_BRICK_SIZE:-16G}
 binary=$BRICKLAYER
 trap 'lab down >&2; rm -r "$WORK"' EXIT
 
@@ -31,6 +32,12 @@ await() {
 }
 
 deploy() {
+  prepare
+  bricklayer apply --yes
+}
+
+# prepare: boots the nodes, and writes the spec.
+prepare() {
   local keys=$LAB_DIR/ssh
   [[ $BRICKLAYER != "$ROOT/"* ]] || cargo build --release --locked --manifest-path "$ROOT/Cargo.toml"
   lab packages
@@ -41,7 +48,6 @@ deploy() {
     sed -i -e '/^  node02:/{p; s/node02/node03/g; s/id: 2/id: 3/; s/8\.12/8.13/}; s/replica: 2/replica: 3/' \
       -e 's|brick]|brick, node03:/glvol00/brick]|; s/gluster}/gluster, node03: RHCSvm03-gluster}/' "$WORK/spec.yaml"
   fi
-  bricklayer apply --yes
 }
 
 # fill 'PREFIX FILES BYTES'...: the bricks are mounted without `dirsync` meanwhile, which is much faster.

@@ -38,6 +38,9 @@ pub fn must_withdraw(state: &State, side: Side, decision: Decision) -> bool {
 }
 
 pub fn events(next: &mut Successors<'_>, side: Side, decision: Decision) {
+    if decision.checkpoints && next.from.is_image() {
+        next.add(Event::SetsIndexed, side, |state| state[side].indexed = true);
+    }
     if let Some(keeper) = next.from.keeper(side) {
         keeper_events(next, keeper, decision);
     } else if let Some(proposal) = next.from.keeper(side.other()).and_then(|keeper| keeper.proposal) {

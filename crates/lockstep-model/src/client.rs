@@ -111,6 +111,8 @@ pub fn events(next: &mut Successors<'_>) {
         next.add(Event::WritesWithoutSync, node, |state| {
             for brick in SIDES {
                 state.track(|contents| contents.write(brick));
+                // The post-op brings the counter back to zero, and the brick then removes the entry.
+                state[brick].replica.bare_entry = false;
             }
         });
     }
@@ -171,9 +173,17 @@ fn write_events(next: &mut Successors<'_>, brick: Side) {
     } else if !state.client.count_one && state.is_connected() {
         // It is not acknowledged. Its pre-op has reached both bricks, or the client would not have sent it.
         next.add(Event::WritesToOneBrick, brick, |state| {
-            (state[brick].replica.dirty, state[other].replica.dirty) = (true, true);
+            state[brick].replica.dirty = true;
+            state[other].replica.dirty |= state[other].replica.gap.is_none();
             state.track(|contents| contents.write_only(brick));
             state.client.post_op = Some(brick);
         });
+        if state[other].brick == Brick::Failing && state.link(other) == Link::Ok {
+            // GlusterFS can fail to mark a write that a disk has refused.
+            next.add(Event::WritesToOneBrick, brick, |state| {
+                state.track(|contents| contents.write_only(brick));
+                state.refuse_write(other);
+            });
+        }
     }
 }

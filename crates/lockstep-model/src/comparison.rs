@@ -22,13 +22,17 @@ pub fn compare(state: &mut State, side: Side, decision: Decision) -> bool {
     if !state.reaches(side, side.other()) {
         return false;
     }
+    let sink = state[side.other()].replica;
+    state[side].replica.blames_names |=
+        sink.missing != state[side].replica.missing && state.has(Safeguard::CompareNames);
+    state[side].has_blamed = true;
+    if decision.compares == Compares::Others {
+        return true;
+    }
     let checkpoint = state.keeper(side).and_then(|keeper| keeper.checkpoint).filter(|_| !is_full);
     let covering = checkpoint.filter(|it| it.proof == Proof::Complete || !state.has(Safeguard::CompareRemainingFiles));
     let reads = covering.is_none_or(|it| it.time.precedes_ctime && state.has(Safeguard::CompareChangedFiles));
-    let sink = state[side.other()].replica;
-    state[side].replica.blames_names |= sink.missing && state.has(Safeguard::CompareNames);
     state[side].replica.blames_data |= reads && !sink.missing && (contents.differ || sink.stale);
-    state[side].has_blamed = true;
     state.track(|contents| {
         if let Some(checkpoint) = checkpoint {
             contents.keeper.checkpoint = Some(Checkpoint { proof: Proof::Complete, ..checkpoint });

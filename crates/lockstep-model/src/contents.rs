@@ -5,7 +5,7 @@
 use crate::keeper::Keeper;
 use crate::side::Side;
 
-/// What the scripts do for checkpoints and clean stops, outside the rules. A test can leave one out.
+/// What the scripts do for checkpoints, clean stops and damaged disks, outside the rules. A test can leave one out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Safeguard {
     SyncBeforeConfirmation,
@@ -20,10 +20,18 @@ pub enum Safeguard {
     SyncBeforeMarker,
     MarkOnlyIfClean,
     RemoveMarker,
+    DoubtAfterRefusedWrite,
+    NewRunAfterRepair,
+    InspectBrick,
+    DoubtAfterGap,
+    HandOverMarks,
+    SyncHandedMarks,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Contents {
+    /// The file is a shard of an image. Its writes and its index entries are durable at once.
+    pub is_image: bool,
     /// The bricks differ in a write that no `fsync` has acknowledged.
     pub differ: bool,
     pub unsynced: [bool; 2],
@@ -36,13 +44,13 @@ pub struct Contents {
 }
 
 impl Contents {
-    pub fn new(keeper: Side, comparisons_left: Option<i8>, omitted: Option<Safeguard>) -> Self {
+    pub fn new(keeper: Side, is_image: bool, comparisons_left: Option<i8>, omitted: Option<Safeguard>) -> Self {
         let keeper = Keeper::new(keeper);
-        Self { differ: false, unsynced: [false; 2], markers: [false; 2], keeper, comparisons_left, omitted }
+        Self { is_image, differ: false, unsynced: [false; 2], markers: [false; 2], keeper, comparisons_left, omitted }
     }
 
     pub fn write(&mut self, brick: Side) {
-        self.unsynced[brick as usize] = true;
+        self.unsynced[brick as usize] = !self.is_image;
         if self.keeper.side == brick {
             self.keeper.touch_file();
         }

@@ -1,6 +1,7 @@
 //! The daemon's actions, as sequences of operations. This mirrors `actions.sh`.
 
 use crate::comparison::compare;
+use crate::contents::Safeguard;
 use crate::event::{Event, Successors};
 use crate::faults::cut_power;
 use crate::rules::{Compares, Decision};
@@ -178,13 +179,10 @@ fn perform(state: &mut State, side: Side, operation: Operation, decision: Decisi
         Operation::RecordAgain => write_record(state, side, epoch + 2, holder),
         Operation::RecordBoth => write_record(state, side, epoch + 1, Holder::Both),
         Operation::RecordFirst => write_record(state, side, peers.epoch + 1, Holder::Both),
-        Operation::ClearDirty => node.replica.dirty &= !decision.clears_dirty,
-        Operation::ClearBlame => {
-            node.replica.blames_on_disk |= node.replica.blames_data;
-            (node.replica.blames_data, node.replica.blames_names) = (false, false);
-        }
+        Operation::ClearDirty => return !decision.clears_dirty || clear_dirty(state, side),
+        Operation::ClearBlame => return clear_blame(state, side),
         Operation::Compare => return decision.compares == Compares::Nothing || compare(state, side, decision),
-        Operation::BlameDirty => node.replica.blames_data |= node.replica.dirty,
+        Operation::BlameDirty => node.replica.blames_data |= node.replica.is_listed_as_dirty(),
         Operation::SyncBrick => state.sync_brick(side),
         Operation::StopHealer => node.stop_healer(),
         Operation::Promise => node.sealed = true,
@@ -198,6 +196,37 @@ fn perform(state: &mut State, side: Side, operation: Operation, decision: Decisi
         Operation::ReachSynced => node.step = Resync::Synced,
         _ => return control_client(state, side, operation),
     }
+    true
+}
+
+fn clear_dirty(state: &mut State, side: Side) -> bool {
+    if state[side].replica.is_listed_as_dirty() && !hand_over(state, side) {
+        return false;
+    }
+    (state[side].replica.dirty, state[side].replica.bare_entry) = (false, false);
+    true
+}
+
+fn clear_blame(state: &mut State, side: Side) -> bool {
+    if state[side].replica.blames_data && !hand_over(state, side) {
+        return false;
+    }
+    let replica = &mut state[side].replica;
+    replica.blames_on_disk |= replica.blames_data;
+    (replica.blames_data, replica.blames_names) = (false, false);
+    true
+}
+
+/// Turns a mark into blame on the current replica, and returns whether it may go. Only an image depends on that.
+fn hand_over(state: &mut State, side: Side) -> bool {
+    if !state.is_image() || !state.has(Safeguard::HandOverMarks) {
+        return true;
+    }
+    if !state.reaches(side, side.other()) {
+        return false;
+    }
+    state[side.other()].replica.blames_data = true;
+    state[side.other()].replica.blames_on_disk |= state.has(Safeguard::SyncHandedMarks);
     true
 }
 

@@ -23,6 +23,7 @@ pub enum Event {
     AcceptsCheckpoint,
     WithdrawsProposal,
     WatchesClock,
+    SetsIndexed,
 
     PauseExpires,
 
@@ -61,6 +62,8 @@ pub enum Event {
     Reboots,
     ClockIsSet,
     DiskLosesCache,
+    DiskRefusesWrite,
+    BrickLosesFile,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -82,11 +82,11 @@ impl Facts {
             Holder::Only(_) => "peer",
         };
         let twins = |prefix: &str, report: &Report| {
-            let Report { record, brick, step, sealed, unclean, detached, restored, .. } = report;
+            let Report { record, brick, step, sealed, unclean, indexed, detached, restored, .. } = report;
             format!(
                 "{prefix}epoch={} {prefix}current={} {prefix}brick={brick:?} {prefix}step={step:?} \
                  {prefix}sealed={sealed} {prefix}unclean={unclean} {prefix}detached={detached} \
-                 {prefix}restored={restored}",
+                 {prefix}restored={restored} {prefix}indexed={indexed}",
                 record.epoch,
                 current(report)
             )
@@ -120,7 +120,8 @@ impl Facts {
 pub fn own_report(state: &State, side: Side) -> Report {
     let node = &state[side];
     let has_client = matches!(state.client.phase_on(side), Phase::Mounting | Phase::Mounted);
-    let has_leftovers = node.record.holder == Holder::Both && node.replica.dirty && state.client.post_op.is_none();
+    let has_leftovers =
+        node.record.holder == Holder::Both && node.replica.is_listed_as_dirty() && state.client.post_op.is_none();
     Report {
         heard: node.greeted && node.report_is_of_this_run,
         record: node.record,
@@ -128,6 +129,7 @@ pub fn own_report(state: &State, side: Side) -> Report {
         step: node.step,
         sealed: node.sealed,
         unclean: node.unclean || has_leftovers,
+        indexed: node.indexed,
         asks: false,
         restored: node.restored,
         rejects: node.report.restored && node.report_is_of_this_run,
@@ -159,11 +161,16 @@ fn links(state: &State, side: Side) -> [Link; 2] {
         }
         _ => [Link::Ok; 2],
     };
-    let is_unusable = |brick, other| brick == Brick::Down || (brick == Brick::Full && other == Brick::Up);
-    if is_unusable(node.brick, if is_member { node.report.brick } else { Brick::Down }) {
+    let is_unusable = |owner, brick, other| match brick {
+        Brick::Down => true,
+        Brick::Full => other == Brick::Up,
+        Brick::Failing => other == Brick::Up && node.record.holder != Holder::Only(owner),
+        Brick::Up => false,
+    };
+    if is_unusable(side, node.brick, if is_member { node.report.brick } else { Brick::Down }) {
         links[0] = Link::Closed;
     }
-    if is_member && is_unusable(node.report.brick, node.brick) {
+    if is_member && is_unusable(side.other(), node.report.brick, node.brick) {
         links[1] = Link::Closed;
     }
     links

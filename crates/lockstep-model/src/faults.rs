@@ -2,6 +2,7 @@
 
 use crate::client::{Link, Outcome};
 use crate::contents::Safeguard;
+use crate::damage;
 use crate::event::{Event, Successors};
 use crate::pacemaker::fence;
 use crate::state::{Brick, Client, Holder, Life, Mode, Node, Phase, Record, Replica, SIDES, Side, State, View};
@@ -19,10 +20,10 @@ pub fn cut_power(state: &mut State, side: Side, loses_cache: bool) {
     if state.has(Safeguard::DropCheckpointAtBoot) {
         state.drop_checkpoint(side);
     }
-    let Node { replica, record, restored, .. } = state[side];
+    let Node { replica, record, restored, indexed, .. } = state[side];
     let unclean = state.contents.is_none_or(|contents| !contents.markers[side as usize]);
     state.end_run(side);
-    state[side] = Node { restored, replica, record, unclean, ..Node::default() };
+    state[side] = Node { restored, replica, record, unclean, indexed, ..Node::default() };
     if state.client.node == Some(side) {
         state.client = Client::default();
     }
@@ -30,7 +31,9 @@ pub fn cut_power(state: &mut State, side: Side, loses_cache: bool) {
 }
 
 fn lose_cache(state: &mut State, side: Side) {
+    let is_image = state.is_image();
     let replica = &mut state[side].replica;
+    replica.bare_entry |= is_image && replica.has_data_mark();
     (replica.dirty, replica.blames_names, replica.blames_data) = (false, false, replica.blames_on_disk);
     replica.missing |= replica.unsynced_name;
     replica.stale |= replica.unsynced_name;
@@ -47,20 +50,37 @@ pub fn faults(next: &mut Successors<'_>) {
                 content_faults(next, side);
             }
         }
+        damage::faults(next, side);
         snapshots(next, side);
         if may_replace(state, side) {
             next.add(Event::BrickIsReplaced, side, |state| replace(state, side));
         }
     }
+    both_lose_power(next);
+    next.add(Event::StorageNetworkFails, Side::A, |state| state.storage_cut = true);
+    next.add(Event::CorosyncNetworkFails, Side::A, |state| state.corosync_cut = true);
+}
+
+fn both_lose_power(next: &mut Successors<'_>) {
     for losses in [[false, false], [false, true], [true, false], [true, true]] {
-        next.add(Event::BothLosePower, Side::A, |state| {
+        let cut_both = |state: &mut State| {
             for side in SIDES {
                 cut_power(state, side, losses[side as usize]);
             }
-        });
+        };
+        next.add(Event::BothLosePower, Side::A, cut_both);
+        if !next.from.is_image() || !next.from.writes_to_both() {
+            continue;
+        }
+        // A write was under way. At worst, only the brick that it has reached lists the file.
+        for brick in SIDES {
+            next.add(Event::BothLosePower, Side::A, |state| {
+                state[brick].replica.dirty = true;
+                state.track(|contents| contents.write_only(brick));
+                cut_both(state);
+            });
+        }
     }
-    next.add(Event::StorageNetworkFails, Side::A, |state| state.storage_cut = true);
-    next.add(Event::CorosyncNetworkFails, Side::A, |state| state.corosync_cut = true);
 }
 
 fn node_faults(next: &mut Successors<'_>, side: Side) {
@@ -71,7 +91,7 @@ fn node_faults(next: &mut Successors<'_>, side: Side) {
     if state.client.node == Some(side) && state.write_outcome() == Outcome::Acknowledged && !state.client.count_one {
         // A write was under way.
         next.add(Event::LosesPower, side, |state| {
-            state[side.other()].replica.dirty = true;
+            (state[side].replica.dirty, state[side.other()].replica.dirty) = (true, true);
             state.track(|contents| contents.write_only(side));
             cut_power(state, side, true);
         });
@@ -127,19 +147,11 @@ fn content_faults(next: &mut Successors<'_>, side: Side) {
     next.add(Event::DiskLosesCache, side, |state| {
         lose_cache(state, side);
         state.sync_brick(side);
-        state[side].brick = Brick::Down;
+        (state[side].brick, state[side].replica.bare_entry) = (Brick::Down, false);
         state.break_connection(side);
-        doubt_disk(state, side);
+        state.doubt_disk(side);
+        state.begin_run(side);
     });
-}
-
-fn doubt_disk(state: &mut State, side: Side) {
-    let life = state[side].life;
-    state.end_run(side);
-    (state[side].life, state[side].unclean, state[side].has_blamed) = (life, true, false);
-    if state.has(Safeguard::DropCheckpointWithDisk) {
-        state.drop_checkpoint(side);
-    }
 }
 
 /// Mirrors `mark_clean_stop`. The power can fail before the bricks are unmounted.
@@ -157,6 +169,7 @@ fn shut_down(state: &mut State, side: Side) {
 
 fn boot(state: &mut State, side: Side) {
     state[side].life = Life::Up;
+    state.inspect_brick(side);
     if state.has(Safeguard::RemoveMarker) {
         state.track(|contents| contents.markers[side as usize] = false);
     }
@@ -168,12 +181,13 @@ fn snapshots(next: &mut Successors<'_>, side: Side) {
     let (node, peer) = (&next.from[side], &next.from[side.other()]);
     let is_current = peer.record.includes(side.other()) && peer.record.epoch >= node.record.epoch && !peer.restored;
     let is_unused = next.from.client.node.is_none() || peer.mode == Mode::Alone;
-    if node.life != Life::Off || peer.view == View::Member || !is_current || !is_unused {
+    if node.life != Life::Off || peer.view == View::Member || !is_current || !is_unused || peer.replica.gap.is_some() {
         return;
     }
     for missed_epochs in [0, 2] {
         next.add(Event::ReturnsToSnapshot, side, |state| {
             state[side.other()].record.epoch += missed_epochs;
+            state[side].indexed = state.is_image();
             let node = &mut state[side];
             (node.restored, node.record) = (true, Record { epoch: 1, holder: Holder::Both });
             node.replica = Replica { stale: true, ..Replica::default() };
@@ -186,8 +200,9 @@ fn may_replace(state: &State, side: Side) -> bool {
     let (node, peer) = (&state[side], &state[side.other()]);
     let is_outdated = [node, peer].iter().all(|node| node.record.holder == Holder::Only(side.other()));
     let is_away = node.life == Life::Off && peer.view == View::Off && peer.record.epoch >= node.record.epoch;
-    (is_outdated && (node.brick == Brick::Down || node.life == Life::Off))
-        || (is_away && peer.record.includes(side.other()) && !peer.restored)
+    let is_dispensable = (is_outdated && (node.brick == Brick::Down || node.life == Life::Off))
+        || (is_away && peer.record.includes(side.other()) && !peer.restored);
+    is_dispensable && peer.replica.gap.is_none()
 }
 
 fn replace(state: &mut State, side: Side) {
@@ -206,7 +221,11 @@ pub fn repairs(next: &mut Successors<'_>) {
         }
         let recovered = if state[side].has_deleted_files { Brick::Full } else { Brick::Up };
         if state[side].brick != recovered {
-            next.add(Event::BrickRecovers, side, |state| state[side].brick = recovered);
+            next.add(Event::BrickRecovers, side, |state| {
+                state[side].brick = recovered;
+                state.finish_repair(side);
+                state.inspect_brick(side);
+            });
         }
         if state[side].glusterd_dead {
             next.add(Event::GlusterdRestarts, side, |state| {

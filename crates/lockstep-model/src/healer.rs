@@ -12,6 +12,9 @@ pub fn events(next: &mut Successors<'_>, side: Side, decision: Decision) {
     if !runs || !SIDES.iter().all(|&brick| state.reaches(side, brick)) || state[side.other()].brick == Brick::Full {
         return;
     }
+    if state[side.other()].brick == Brick::Failing {
+        return refused_copy(next, side);
+    }
     if state[side].replica.blames_names {
         heal_names(next, side);
     }
@@ -27,13 +30,26 @@ pub fn events(next: &mut Successors<'_>, side: Side, decision: Decision) {
     }
 }
 
-/// A new name is an empty file, for which the healer blames its brick.
+/// At worst, the copy without locks misses the error and removes the mark. GlusterFS's self-heal keeps the mark.
+fn refused_copy(next: &mut Successors<'_>, side: Side) {
+    if next.from[side].unlocked_copy.is_some() {
+        next.add(Event::HealsData, side, |state| {
+            (state[side].unlocked_copy, state[side].replica.blames_data) = (None, false);
+            state.refuse_write(side.other());
+        });
+    }
+}
+
+/// A new name is an empty file, for which the healer blames its brick. A name that the source lacks is deleted.
 fn heal_names(next: &mut Successors<'_>, side: Side) {
     next.add(Event::HealsNames, side, |state| {
         state[side].replica.blames_names = false;
+        let is_deleted = state[side].replica.missing;
         let sink = &mut state[side.other()].replica;
-        if sink.missing {
-            (sink.missing, sink.unsynced_name) = (false, true);
+        if is_deleted {
+            (sink.missing, sink.stale) = (true, true);
+        } else if sink.missing {
+            (sink.missing, sink.unsynced_name, sink.gap) = (false, true, None);
             state[side].replica.blames_data = true;
         }
     });
@@ -85,7 +101,7 @@ fn finish_copy(next: &mut Successors<'_>, side: Side, source: Side) {
         (from.dirty, from.blames_data, from.blames_on_disk) = (false, false, false);
         let stale = from.stale;
         let to = &mut state[source.other()].replica;
-        (to.dirty, to.stale) = (false, stale);
+        (to.dirty, to.bare_entry, to.stale) = (false, false, stale);
         state.track(|contents| contents.heal(source.other()));
     });
 }

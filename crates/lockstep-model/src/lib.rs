@@ -1,20 +1,20 @@
 //! The model check of the lockstep protocol (docs/lockstep.md).
 //!
 //! It visits every state that two nodes can reach. It does not restate the rules: it runs the shipped `rules.sh` in a
-//! shell. It does restate the facts (`facts.rs`), the actions (`daemon.rs`) and the checkpoints (`checkpoint.rs`,
-//! `contents.rs`), so change them together with their scripts. The search is its own, because liveness under fairness
-//! needs the cycles of the graph.
+//! shell. It does restate the facts (`facts.rs`), the actions (`daemon.rs`) the checkpoints (`checkpoint.rs`,
+//! `contents.rs`) and the repairs (`damage.rs`), so change them together with their scripts. The search is its own,
+//! because liveness under fairness needs the cycles of the graph.
 //!
 //! # What it checks
 //!
 //! - **Safety.** Every replica that counts as current has every acknowledged write. The client reads no stale data.
-//!   Two replicas that count as current and clean are equal.
+//!   Two replicas that count as current and clean are equal. A lost file is neither read nor copied.
 //! - **Recovery.** Once the faults are repaired, every fair execution ends with a writing service and two current
 //!   replicas, and with a checkpoint. There is no deadlock and no livelock.
 //! - **Failover.** Without any repair, the service writes again if a node can prove that its working brick is current.
 //! - **Availability.** After a common single fault, and during its resync, no request of the client fails.
 //! - **Cost.** No full comparison follows clean reboots, or a power cut if the service goes on with the survivor's
-//!   checkpoint. An interrupted comparison continues.
+//!   checkpoint. An interrupted comparison continues. An image needs none after a power cut of both nodes.
 //!
 //! [`Scenario`] lists the searches.
 //!
@@ -40,6 +40,10 @@
 //! - The order of the file's ctime and these times. A power cut can undo a new ctime.
 //! - A clock that is set back, a clean reboot with its marker, and a file system that loses its unsynced state while
 //!   its node keeps running.
+//! - A disk that refuses writes of the client or the healer, and leaves no mark. The failover scenario has it too.
+//! - A brick that loses the file without a mark while it is down, its inspection, and the refill from the peer.
+//! - A shard of an image, and the fact `indexed`. Its writes and index entries are durable. A power cut can lose the
+//!   counter of a mark, and a write to both bricks then removes the entry. `clear` hands its marks to the source.
 //!
 //! # What it assumes or leaves out
 //!
@@ -52,7 +56,13 @@
 //!   false, because it only delays a step.
 //! - Directory listings, deletions, renames, metadata, locks, and heals by the client. Several files or replica sets.
 //!   The witness in tests/lab covers names and metadata on real daemons.
-//! - The peer has seen a later generation than that of a snapshot. Marks that `clear` hands to the current replica.
+//! - The peer has seen a later generation than that of a snapshot.
+//! - Marks that `clear` hands to the current replica, except for an image. Those are synced before `clear` removes its
+//!   own. If a power cut loses any other blame of an image, `blame` restores it from an index entry.
+//! - The daemon reads a refused write in the brick's log before its next decision, and before a power cut. GlusterFS's
+//!   self-heal keeps the mark if its write is refused. A reboot repairs the disk.
+//! - A brick serves no client while the fact `brick` is down because of a lost file. The other replica has every
+//!   acknowledged write, and keeps it. Only an outdated replica loses a file that it has marked as changed.
 //! - The brick from which a client that has been alone prefers to read.
 //! - Only one node of an execution keeps checkpoints. A confirmation matches only its own proposal. The daemon notices
 //!   every step of the clock, and every file system that fails.
@@ -69,6 +79,7 @@ mod client;
 mod comparison;
 mod contents;
 mod daemon;
+mod damage;
 mod event;
 mod facts;
 mod faults;

@@ -5,7 +5,7 @@ use crate::daemon::{self, Action, Omission, Operation};
 use crate::event::{Event, Successors, Transition};
 use crate::rules::Rules;
 use crate::state::{Life, Mode, SIDES, Side, State};
-use crate::{checkpoint, client, faults, healer, pacemaker};
+use crate::{checkpoint, client, damage, faults, healer, pacemaker};
 
 /// The cluster, with one version of the protocol.
 pub struct Model {
@@ -57,6 +57,7 @@ impl Model {
             }
             pacemaker::events(next, side, decision);
             healer::events(next, side, decision);
+            damage::events(next, side);
         }
         faults::repairs(next);
     }

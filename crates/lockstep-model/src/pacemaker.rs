@@ -21,13 +21,19 @@ impl State {
         self[side.other()].report_is_of_this_run = false;
     }
 
-    /// A run names its replica, so a new replica starts a new run.
-    pub fn renew(&mut self, side: Side) {
+    /// The daemon begins a new run, and Pacemaker goes on.
+    pub fn begin_run(&mut self, side: Side) {
         let life = self[side].life;
         self.end_run(side);
+        self[side].life = life;
+    }
+
+    /// A run names its replica, so a new replica starts a new run.
+    pub fn renew(&mut self, side: Side) {
+        self.begin_run(side);
         let node = &mut self[side];
-        (node.life, node.record, node.sealed, node.unclean, node.restored) =
-            (life, Record::default(), false, true, false);
+        (node.record, node.sealed, node.unclean, node.restored) = (Record::default(), false, true, false);
+        node.indexed = false;
         self.drop_checkpoint(side);
         self.track(|contents| contents.markers[side as usize] = false);
         if let Some(keeper) = self.keeper_mut(side.other()) {

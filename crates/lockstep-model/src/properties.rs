@@ -4,12 +4,12 @@ use crate::client::Outcome;
 use crate::facts::own_report;
 use crate::state::{Brick, Holder, Life, Mode, Replica, SIDES, Side, State, View};
 
-/// Returns how a state breaks the promise.
+/// Returns how a state breaks the promise. No rule can prevent a gap, so it counts only if it is read or copied.
 pub fn broken_promise(state: &State) -> Option<&'static str> {
     let mut lacking = SIDES.into_iter().filter(|&side| state[side].replica.stale);
     if lacking.clone().count() == 2 {
         Some("an acknowledged write is lost")
-    } else if lacking.clone().any(|side| counts_as_current(state, side)) {
+    } else if lacking.clone().any(|side| counts_as_current(state, side) && state[side].replica.gap.is_none()) {
         Some("a replica that counts as current lacks an acknowledged write")
     } else if lacking.any(|side| state.reads_from(side)) {
         Some("the client can read stale data")
@@ -38,7 +38,8 @@ fn counts_as_current(state: &State, side: Side) -> bool {
 /// Whether nothing on this node calls for a resync.
 fn counts_as_clean(state: &State, side: Side) -> bool {
     let node = &state[side];
-    node.record.holder == Holder::Both && !node.restored && !node.unclean && !node.replica.has_data_mark()
+    let is_flawed = node.restored || node.unclean || node.replica.has_data_mark() || node.replica.gap.is_some();
+    node.record.holder == Holder::Both && !is_flawed
 }
 
 pub fn is_writing(state: &State) -> bool {

@@ -18,6 +18,7 @@ const RESULTS: &str = "$action $heals $compares $asks $gate $cleans $resumable $
 pub enum Compares {
     Nothing,
     Changes,
+    Others,
     All,
 }
 
@@ -102,6 +103,7 @@ fn parse(answer: &str) -> Option<Decision> {
     let compares = match compares {
         "nothing" => Compares::Nothing,
         "changes" => Compares::Changes,
+        "others" => Compares::Others,
         "all" => Compares::All,
         _ => return None,
     };

@@ -34,13 +34,21 @@ pub enum Scenario {
     Reboots,
     /// The standby loses power twice, also before the first checkpoint. Only one full comparison may read the file.
     InterruptedComparison,
+    /// Like `Series`, but the file is a shard of an image.
+    Image(u8, &'static [Event]),
+    /// Both nodes lose power while the service writes to an image. No full comparison may follow.
+    ImagePowerCut,
 }
 
 impl Scenario {
     pub(crate) fn faults(self) -> u8 {
         match self {
-            Self::Faults(count) | Self::Restless(count) | Self::Checkpoints(count) | Self::Series(count, _) => count,
-            Self::Failover | Self::Session | Self::HungDaemon | Self::PowerCut => 1,
+            Self::Faults(count)
+            | Self::Restless(count)
+            | Self::Checkpoints(count)
+            | Self::Series(count, _)
+            | Self::Image(count, _) => count,
+            Self::Failover | Self::Session | Self::HungDaemon | Self::PowerCut | Self::ImagePowerCut => 1,
             Self::Reboots | Self::InterruptedComparison => 2,
             Self::Takeover | Self::PendingHeal => 0,
         }
@@ -60,7 +68,7 @@ impl Scenario {
             state
         };
         let with_contents = |comparisons_left| {
-            let contents = SIDES.map(|keeper| Some(Contents::new(keeper, comparisons_left, omitted)));
+            let contents = SIDES.map(|keeper| Some(Contents::new(keeper, self.is_image(), comparisons_left, omitted)));
             SIDES
                 .into_iter()
                 .filter(|&active| active == Side::A || !self.is_coarse())
@@ -78,8 +86,8 @@ impl Scenario {
             Self::Faults(_) | Self::Failover | Self::Session => SIDES.map(State::healthy).into(),
             Self::HungDaemon => SIDES.map(with_hung_standby).into(),
             Self::PendingHeal => SIDES.map(with_pending_heal).into(),
-            Self::Checkpoints(_) | Self::Series(..) => with_contents(None),
-            Self::PowerCut | Self::Reboots => with_contents(Some(0)),
+            Self::Checkpoints(_) | Self::Series(..) | Self::Image(..) => with_contents(None),
+            Self::PowerCut | Self::Reboots | Self::ImagePowerCut => with_contents(Some(0)),
             Self::InterruptedComparison => with_contents(Some(1)),
         }
     }
@@ -92,6 +100,7 @@ impl Scenario {
             }
             // Once the fault is repaired, nothing would end the hang.
             (Self::HungDaemon, Class::Repair) => from.nodes.iter().all(|node| !node.daemon_hangs),
+            (Self::Faults(_) | Self::Restless(_), Class::Fault) => event != Event::DiskRefusesWrite,
             (Self::Failover, Class::Fault) => event != Event::BothLosePower,
             (Self::Session, Class::Fault) => match event {
                 Event::LosesPower | Event::PacemakerShutsDown => from.client.node != Some(side),
@@ -107,7 +116,8 @@ impl Scenario {
             (Self::PowerCut, Class::Disturbance) => false,
             // If the service returns to the crashed node, that node can become the source, without a checkpoint.
             (Self::PowerCut, _) if event == Event::ServiceStarts => from.keeper(side).is_some(),
-            (Self::Series(_, faults), Class::Fault) => faults.contains(&event),
+            (Self::Series(_, faults) | Self::Image(_, faults), Class::Fault) => faults.contains(&event),
+            (Self::ImagePowerCut, Class::Fault) => event == Event::BothLosePower,
             (Self::PowerCut, Class::Fault) => {
                 event == Event::LosesPower && from.keeper(side.other()).is_some_and(Keeper::has_usable_checkpoint)
             }
@@ -124,16 +134,17 @@ impl Scenario {
     }
 
     fn tracks_contents(self) -> bool {
-        matches!(
-            self,
-            Self::Checkpoints(_) | Self::Series(..) | Self::PowerCut | Self::Reboots | Self::InterruptedComparison
-        )
+        matches!(self, Self::Checkpoints(_) | Self::PowerCut) || self.is_coarse()
+    }
+
+    fn is_image(self) -> bool {
+        matches!(self, Self::Image(..) | Self::ImagePowerCut)
     }
 
     /// Such a scenario leaves out the races that others cover, and so has room for more faults. The service starts on
     /// `A` and creates no file, nothing disturbs it, and some events are prompt.
     fn is_coarse(self) -> bool {
-        matches!(self, Self::Series(..) | Self::Reboots | Self::InterruptedComparison)
+        matches!(self, Self::Series(..) | Self::Reboots | Self::InterruptedComparison) || self.is_image()
     }
 
     /// Whether this transition comes before all others, and before any fault.
@@ -152,6 +163,7 @@ impl Scenario {
                 | Event::ClientConnects
                 | Event::ConnectionCloses
                 | Event::PostOp
+                | Event::SetsIndexed
                 | Event::WithdrawsProposal => true,
                 _ => false,
             }

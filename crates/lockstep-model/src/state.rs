@@ -39,7 +39,16 @@ pub enum Brick {
     #[default]
     Up,
     Full,
+    /// It refuses writes, and serves reads.
+    Failing,
     Down,
+}
+
+/// A file that a brick has lost without a mark.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Gap {
+    Hidden,
+    Found,
 }
 
 /// The fact `step`.
@@ -94,6 +103,7 @@ pub struct Report {
     pub step: Resync,
     pub sealed: bool,
     pub unclean: bool,
+    pub indexed: bool,
     pub asks: bool,
     /// Whether no client of the sender can write to the outdated brick.
     pub detached: bool,
@@ -117,11 +127,18 @@ pub struct Replica {
     pub blames_names: bool,
     /// The value of `blames_data` that a power cut falls back to.
     pub blames_on_disk: bool,
+    /// A power cut has kept the index entry of a mark, and lost its counter. Only an image has such entries.
+    pub bare_entry: bool,
+    pub gap: Option<Gap>,
 }
 
 impl Replica {
     pub fn has_data_mark(self) -> bool {
         self.dirty || self.blames_data
+    }
+
+    pub fn is_listed_as_dirty(self) -> bool {
+        self.dirty || self.bare_entry
     }
 }
 
@@ -146,6 +163,8 @@ pub struct Node {
     pub brick: Brick,
     /// The brick is full of files that the service has deleted on the other one.
     pub has_deleted_files: bool,
+    /// The disk has refused a write, and is not repaired yet.
+    pub needs_repair: bool,
     pub glusterd_dead: bool,
     /// The daemon does nothing until the node reboots.
     pub daemon_hangs: bool,
@@ -162,6 +181,7 @@ pub struct Node {
     pub step: Resync,
     pub sealed: bool,
     pub unclean: bool,
+    pub indexed: bool,
     /// It has blamed the peer for everything in the run of the peer's last report.
     pub has_blamed: bool,
     pub mode: Mode,
@@ -314,6 +334,9 @@ impl State {
         let [a, b] = &mut self.nodes;
         lower_epochs([&mut a.record, &mut a.report.record, &mut b.record, &mut b.report.record]);
         for side in SIDES {
+            self.withhold_gap(side);
+        }
+        for side in SIDES {
             let connected = SIDES.iter().all(|&brick| self.reaches(side, brick));
             let has_client = matches!(self.client.phase_on(side), Phase::Mounting | Phase::Mounted);
             if self[side].replica.blames_data {
@@ -332,6 +355,7 @@ impl State {
                 (node.count_one, node.firewall) = (true, Firewall::Open);
             }
             node.replica.dirty &= !node.replica.blames_data;
+            node.replica.bare_entry &= !node.replica.has_data_mark();
             node.overdue &= node.mode == Mode::Paused;
             if !connected {
                 node.stop_healer();
@@ -356,6 +380,10 @@ impl State {
         if let Some(contents) = &mut self.contents {
             change(contents);
         }
+    }
+
+    pub fn is_image(&self) -> bool {
+        self.contents.is_some_and(|contents| contents.is_image)
     }
 
     pub fn has(&self, safeguard: Safeguard) -> bool {

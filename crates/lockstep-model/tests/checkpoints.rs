@@ -16,13 +16,13 @@ const LOST_DISK: Scenario = Scenario::Series(2, &[Reboots, DiskLosesCache]);
 const REBOOT: Scenario = Scenario::Series(2, &[Reboots, LosesPower]);
 
 /// Makes one condition always true, in the rule that sets this result.
-fn weakened(result: &str, condition: &str) -> Model {
+pub fn weakened(result: &str, condition: &str) -> Model {
     let rule = RULES.lines().find(|line| line.ends_with(&format!("then {result}; fi"))).expect("a rule sets it");
     assert!(rule.contains(condition), "`{condition}` is not in `{rule}`");
     changed(rule, &rule.replace(condition, "true"))
 }
 
-fn assert_safeguards_are_necessary(cases: &[(Safeguard, Scenario)]) {
+pub fn assert_safeguards_are_necessary(cases: &[(Safeguard, Scenario)]) {
     let mut model = Model::new(RULES);
     for &(safeguard, scenario) in cases {
         model.omit_safeguard(safeguard);

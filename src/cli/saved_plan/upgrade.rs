@@ -8,6 +8,7 @@ use std::path::Path;
 use serde_json::Value;
 
 use super::format::{SavedCommand, SavedDifference, SavedPlan, SavedStep, SavedWork};
+use crate::desired::resources::mount::IMAGE_PROGRAM;
 use crate::desired::{Resource, Spec};
 use crate::features::verify;
 use crate::model::Interval;
@@ -33,8 +34,35 @@ const DERIVED_OPTIONS: [&str; 2] = ["client.tcp-user-timeout", "network.ping-tim
 /// The part of `plan` on which this release and a release that saved plans in `form` must agree.
 pub fn comparable(plan: &SavedPlan, form: u64, spec: &Spec) -> SavedPlan {
     let mut plan = plan.clone();
+    strip_first_growth(&mut plan);
     plan.steps.retain_mut(|step| strip_installation(step, spec) && (form > 1 || strip_form_1(step, spec)));
     plan
+}
+
+/// Earlier releases created a large image with its whole size, and reserved no space in a job of its own.
+fn strip_first_growth(plan: &mut SavedPlan) {
+    let mut created = Vec::new();
+    for step in &mut plan.steps {
+        if let Some((volume, "create")) = image_job(step) {
+            created.push(volume.to_owned());
+            step.why.clear();
+            if let SavedWork::Run(run) = &mut step.work {
+                run.command.args.drain(4..run.command.args.len().min(5));
+            }
+        }
+    }
+    plan.steps.retain(|step| match image_job(step) {
+        Some((_, "reserve")) => false,
+        Some((volume, "adjust")) => !created.iter().any(|it| it == volume),
+        _ => true,
+    });
+}
+
+/// The volume and the task.
+fn image_job(step: &SavedStep) -> Option<(&str, &str)> {
+    let SavedWork::Run(run) = &step.work else { return None };
+    let [start, volume, task, _, ..] = &run.command.args[..] else { return None };
+    (program(&run.command) == IMAGE_PROGRAM && start == "start").then_some((volume, task))
 }
 
 /// Removes bricklayer's own files, packages and marks. Returns whether anything is left of the step.

@@ -192,7 +192,11 @@ fn no_room(image: &ImageMount<'_>) -> Option<Blocked> {
         None => size.saturating_sub(image.free()?),
     };
     let is_new = |brick| with_dir(image, brick, |dir| !dir.has_image && !dir.on_root) == Some(true);
-    image.data_bricks().find_map(|brick| lacks(image, brick, more + if is_new(brick) { size } else { 0 }))
+    image.data_bricks().find_map(|brick| {
+        // An interrupted growth has reserved a part already.
+        let beyond_end = image.mount.image.map_or(0, |_| image.reserved(&brick.node).saturating_sub(size));
+        lacks(image, brick, more.saturating_sub(beyond_end) + if is_new(brick) { size } else { 0 })
+    })
 }
 
 fn lacks(image: &ImageMount<'_>, brick: &Brick, needed: u64) -> Option<Blocked> {

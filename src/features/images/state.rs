@@ -87,6 +87,10 @@ impl<'a> ImageMount<'a> {
         self.any_header().filter(|header| header.state != ImagePhase::New)
     }
 
+    pub(super) fn needs_growth(&self) -> bool {
+        self.header().zip(self.mount.image).is_some_and(|(header, desired)| desired.size.bytes() > header.size)
+    }
+
     /// Whether a brick has anything of an image.
     pub(super) fn exists(&self) -> bool {
         self.any_header().is_some() || self.is_on_bricks()
@@ -99,6 +103,11 @@ impl<'a> ImageMount<'a> {
     /// The node on which a job runs, and its progress.
     pub(super) fn job(&self) -> Option<(&'a NodeName, &str)> {
         self.known().find_map(|(node, report)| Some((node, report.job.as_deref()?)))
+    }
+
+    /// The bytes that the brick on `node` has reserved.
+    pub(super) fn reserved(&self, node: &NodeName) -> u64 {
+        self.report(node).map_or(0, |report| report.reserved)
     }
 
     pub(super) fn free(&self) -> Option<u64> {

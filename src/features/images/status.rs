@@ -4,6 +4,7 @@ use super::program::SyncedFiles;
 use super::rules;
 use super::state::ImageMount;
 use crate::desired::Spec;
+use crate::desired::resources::mount::IMAGE_PROGRAM;
 use crate::desired::sections::images::ImageSize;
 use crate::features::lockstep::state::MountAgent;
 use crate::model::{ImageStatus, Next, Risk, Status, UnknownReason, human_size};
@@ -29,9 +30,7 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
         for shown in status.volumes.iter_mut().filter(|shown| shown.name == *volume) {
             shown.image = Some(ImageStatus { path: image.mount.path.clone(), size: header.size, free: image.free() });
         }
-        if header.needs_check {
-            degraded.push(format!("the image on volume {volume} has had an I/O error; its next mount checks it"));
-        }
+        degraded.extend(header.needs_check.then(|| unchecked(&image)));
         let is_unsynced = |node: &_| image.report(node).is_some_and(|it| it.synced == SyncedFiles::None);
         degraded.extend(image.data_bricks().filter(|brick| is_unsynced(&brick.node)).map(|brick| {
             let apply = cx.suggest(Next::Apply);
@@ -61,6 +60,19 @@ fn exposed_names(spec: &Spec) -> impl Iterator<Item = String> {
             format!("{risk}: add `image` to mount {name}, unless other machines mount the volume")
         })
     })
+}
+
+/// A start checks the file system, unless that takes too long.
+fn unchecked(image: &ImageMount<'_>) -> String {
+    let (volume, disable) = (&image.mount.volume, image.cx.suggest(Next::Disable(image.service)));
+    let error = format!("the image on volume {volume} has had an I/O error");
+    match image.holder() {
+        None => format!("{error}; its next mount checks it"),
+        Some(node) => format!(
+            "{error}, and is too large for a check at its start: when the service can pause, run {disable}, and then \
+             `{IMAGE_PROGRAM} check {volume}` on {node}"
+        ),
+    }
 }
 
 /// A running service does not need the header, but its next start does.

@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 
 use super::defaults::why_not_by_default;
+use super::disks::DiskReport;
 use super::program;
 use super::state::{
     ReplicaRecord, awaits_switch, has_options, is_daemon_running, is_member, needs_record, remount_notice, resync,
     unfenced_node,
 };
 use crate::desired::{Spec, Volume, lockstep as desired};
-use crate::model::{LockstepStatus, Next, NodeName, ReplicaStatus, Status, VolumeName};
+use crate::model::{LockstepStatus, Next, NodeName, Observed, ReplicaStatus, Status, VolumeName};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::PacemakerState;
@@ -36,6 +37,14 @@ pub(super) fn status(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -
 pub(super) fn add_reasons(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
     if desired::volumes(cx.spec).next().is_none() {
         return;
+    }
+    for (name, volume) in desired::volumes(cx.spec) {
+        for node in desired::nodes(volume) {
+            let Observed::Known(vitals) = cx.query(node, &program::vitals(name.as_str())) else { continue };
+            let report = DiskReport { volume: name, node, health: &vitals.disk };
+            degraded.extend(report.problem());
+            status.notices.extend(report.notices());
+        }
     }
     let seen = PacemakerState::observed(cx);
     let Some(pacemaker) = seen.known() else { return };
@@ -133,6 +142,8 @@ fn reasons(cx: &PlanContext<'_>, pacemaker: &PacemakerState, name: &VolumeName, 
     }
     if reasons.is_empty() && record.reports.values().all(Option::is_some) && !record.is_in_sync() {
         reasons.push(format!("the lockstep daemons of volume {name} do not report both replicas as current yet"));
+    } else if reasons.is_empty() && record.is_in_sync() && record.reports.values().flatten().any(|it| it.is_unclean) {
+        reasons.push(format!("the replicas of volume {name} may differ, so a resync is due"));
     }
     reasons
 }

@@ -53,6 +53,26 @@ fn a_new_image_fails_over_grows_and_never_shrinks() {
 }
 
 #[test]
+fn a_terabyte_begins_small_and_grows_after_the_start_of_its_service() {
+    let cluster = Cluster::blank(&with_image().replace("1GiB", "1TiB"));
+    for name in ["node01", "node02"] {
+        cluster.change_node(name, |node| {
+            let disk = node.filesystem_mut("/bricks/data/brick").unwrap();
+            (disk.size_kb, disk.free_kb) = (1100 << 20, 1100 << 20);
+        });
+    }
+    let plan = cluster.plan_text();
+    assert_shows(&plan, &["size: 4GiB", "reserve the space for the image", "4GiB → 1TiB"]);
+    assert!(!plan.contains("blocked"), "{plan}");
+    let report = cluster.apply();
+    assert_eq!(report.verdict, Verdict::UpToDate, "{}", report_text(&report));
+    let done: Vec<String> = report.done.iter().map(|step| step.summary.to_string()).collect();
+    let last = |part| done.iter().rposition(|summary| summary.contains(part)).unwrap();
+    assert!(last("in Pacemaker") < last("grow the image"), "{done:?}");
+    assert_eq!(cluster.status().volumes[0].image.as_ref().map(|image| image.size), Some(1 << 40));
+}
+
+#[test]
 fn a_brick_that_does_not_sync_and_a_missing_agent_are_reported_and_repaired() {
     let cluster = Cluster::deployed(&with_image());
     cluster.change_node("node02", |node| {

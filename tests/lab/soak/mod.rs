@@ -3,6 +3,7 @@
 mod addresses;
 mod arbiter;
 mod backups;
+mod bad_disks;
 mod bench;
 mod database_benchmarks;
 mod debian_upgrade;

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use crate::lab::harness::{Lab, Release, TUNED_SPEC, now, random_number, report, seed};
 use crate::lab::timing::failover::NODES;
+use crate::lab::timing::lockstep::bad_sectors::Target;
 use crate::lab::timing::lockstep::checkpoints::VOLATILE;
 use crate::lab::timing::lockstep::cluster::Cluster;
 use crate::lab::timing::lockstep::faults::Fault;
@@ -55,9 +56,10 @@ pub fn announce(number: u64, text: &str) {
 
 /// Causes one or two faults and repairs them. Returns their number. The first fault of a round follows a cycle, so that
 /// a series has every kind.
-fn round(cluster: &Cluster, number: u64) -> u64 {
+fn round(cluster: &Cluster, target: &Target<'_>, number: u64) -> u64 {
     let mut dice = Dice(number);
     let count = match usize::try_from(number).expect("a seed fits") % (FAULTS.len() + 4) {
+        _ if number.is_multiple_of(4) => fail_sectors(cluster, target, number, &mut dice),
         0 => roll_back(cluster, number, &mut dice),
         1 => fill_volume(cluster, number),
         2 => reboot(cluster, number, &mut dice),
@@ -80,6 +82,9 @@ fn combine(cluster: &Cluster, number: u64, first: Fault, dice: &mut Dice) -> u64
     // Other faults and repairs would hang on a stalled disk, so it begins last and ends first.
     faults.sort_by_key(|(fault, _)| *fault == Fault::DiskStalls);
     let fencing = dice.pick(&["works", "works", "slow", "refuses"]);
+    if dice.pick(&[true, false, false]) {
+        scatter(lab, active);
+    }
     announce(number, &format!("{faults:?}; the service is on {active}; fencing {fencing}"));
 
     lab.set_hypervisor_mode(fencing);
@@ -99,6 +104,48 @@ fn combine(cluster: &Cluster, number: u64, first: Fault, dice: &mut Dice) -> u64
         fault.repair(lab, node);
     }
     faults.len() as u64
+}
+
+/// Writes all over an image for a moment. A plain volume has no room for that.
+fn scatter(lab: &Lab, node: &str) {
+    let script = format!(
+        "places=$(($(stat -f -c '%b / 4096 / 16' /gldata00))) && grep -q ' /gldata00 xfs' /proc/mounts &&
+         fallocate -l $((places * 16))M /gldata00/scattered && exec python3 -c '{}' /gldata00/scattered $places 15",
+        include_str!("../scatter.py").replace('\'', "")
+    );
+    lab.run(&["in", node, "sh", "-c", "echo \"$0\" >/run/scatter && systemd-run --collect sh /run/scatter", &script]);
+    sleep(Duration::from_secs(3));
+}
+
+/// A sector of each disk can fail, in different places, and another fault can follow at once.
+fn fail_sectors(cluster: &Cluster, target: &Target<'_>, number: u64, dice: &mut Dice) -> u64 {
+    let (lab, (active, _)) = (&cluster.lab, cluster.active_and_standby());
+    let kinds = ["unreadable", "unwritable-once", "unwritable", "dead"];
+    let nodes = dice.pick(&[&NODES[..1], &NODES[1..], &NODES[..]]);
+    let sectors: Vec<_> = nodes.iter().zip(0..).map(|(node, block)| (*node, dice.pick(&kinds), block)).collect();
+    let other = dice.pick(&[None, Some(Fault::PowerCut), Some(Fault::BrickDies), Some(Fault::Blackout)]);
+    let other = other.map(|fault| (fault, dice.pick(&NODES)));
+    announce(number, &format!("{sectors:?}, and then {other:?}; the service is on {active}"));
+    for &(node, kind, block) in &sectors {
+        target.damage(node, kind, block);
+    }
+    target.is_intact(active);
+    for &(_, _, block) in sectors.iter().filter(|(_, kind, _)| *kind != "unreadable") {
+        target.overwrite(active, block);
+    }
+    dice.wait_up_to(12_000);
+    if let Some((fault, node)) = other {
+        fault.cause(lab, node);
+        dice.wait_up_to(12_000);
+        lab.boot_all();
+        fault.repair(lab, node);
+    }
+    // The service must come back while the sectors are still bad.
+    cluster.active_and_standby();
+    for node in NODES {
+        lab.run(&["sectors", node, "mend"]).exits(0);
+    }
+    sectors.len() as u64 + u64::from(other.is_some())
 }
 
 /// The other replica is current when the snapshot returns. Otherwise, the service would wait for `service recover`.
@@ -154,13 +201,14 @@ fn wait_for_failback(cluster: &Cluster) -> &'static str {
 fn series(release: Release) {
     let wanted = std::env::var("BRICKLAYER_LAB_FAULTS").map_or(50, |count| count.parse().expect("a number"));
     let lab = Lab::up_bare(release, &NODES);
+    lab.run_for_all("faulty").exits(0);
     lab.add_host_names();
     let cluster = Cluster { spec: lab.spec_from(TUNED_SPEC, &[]), lab };
     cluster.lab.apply(&cluster.spec).exits(0);
-    let client = cluster.start_client();
+    let (target, client) = (Target::create(&cluster), cluster.start_client());
     let (mut number, mut faults, start) = (seed(), 0, Instant::now());
     while faults < wanted {
-        faults += round(&cluster, number);
+        faults += round(&cluster, &target, number);
         cluster.lab.assert_witness_runs();
         number += 1;
         report(&format!("{faults} faults in {:.0?}; continue with BRICKLAYER_LAB_SEED={number}", start.elapsed()));

@@ -8,9 +8,11 @@ use std::time::Duration;
 use crate::lab::functional::backups::{BackedUp, text_of};
 use crate::lab::harness::{Client, Lab, Release, TUNED_SPEC, now, report};
 use crate::lab::timing::failover::{MAX_OUTAGE, NODES, SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered};
+use crate::lab::timing::lockstep::bad_sectors::await_status;
 use crate::lab::timing::lockstep::cluster::{Cluster, WITHOUT_LOCKSTEP};
 use crate::lab::timing::lockstep::faults::Fault;
 use crate::lab::timing::lockstep::sessions::survive;
+use crate::lab::timing::lockstep::with_image::IMAGE_SPEC;
 
 /// Prints the process IDs of the daemons, of the service's mount, and of the database's main process.
 const PROCESSES: &str = "\
@@ -67,6 +69,34 @@ fn a_cluster_of_a_release_is_taken_over_under_load_without_a_restart() {
     log.assert_no_rows_lost(&cluster.lab, VIP);
     assert!(log.longest_outage().duration < MAX_OUTAGE);
     apply_and_assert_recovered(&cluster.lab, &cluster.spec);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn an_image_of_a_release_is_taken_over_under_load_and_then_compares_little_after_a_blackout() {
+    let lab = Lab::up(&NODES);
+    let spec = lab.spec_from(&in_release(&format!("specs/{IMAGE_SPEC}")), &[]);
+    lab.run(&["admin", &in_release("target/debug/bricklayer"), "apply", "--yes", &spec]).exits(0);
+    let cluster = Cluster { lab, spec };
+    let (lab, client) = (&cluster.lab, cluster.start_client());
+    lab.apply(&cluster.spec).exits(0);
+    await_status(&cluster, 0, "an earlier release did not notice");
+    lab.bricklayer(&["volume", "verify", "data00", &cluster.spec]).exits(0);
+    assert!(!await_status(&cluster, 0, "healthy").contains("an earlier release"));
+    survive(&cluster, Fault::BrickDies, ("node02", "node01"));
+    client.stop().assert_undisturbed();
+
+    let client = cluster.start_client();
+    for node in NODES {
+        cluster.wait_until(node, "test -e /var/lib/bricklayer/lockstep/data00/indexed");
+    }
+    Fault::Blackout.cause(lab, "node01");
+    lab.boot_all();
+    cluster.wait_until_current();
+    for node in NODES {
+        lab.sh(node, "[ $(awk '/^rchar/ { print $2 }' /proc/$(pidof glusterfsd)/io) -lt 500000000 ]");
+    }
+    cluster.assert_intact(client);
 }
 
 /// An `apply` that is interrupted, or that cannot reach a node, leaves such a pair.

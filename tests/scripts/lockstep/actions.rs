@@ -181,7 +181,7 @@ fn a_client_that_exits_after_an_unmount_has_not_lost_a_brick() {
     for (mounts, links) in [(":", "closed silent"), (": >proc/mounts", "ok silent")] {
         let given = format!(
             "{mounts}; judge_links() {{ echo closed silent; }}
-             client=mounted brick=up peer_brick=up; read_links; echo $link $peer_link"
+             client=mounted brick=up peer_brick=up current=both; read_links; echo $link $peer_link"
         );
         assert_eq!(LockstepNode::new().act(&given, "", ""), links);
     }

@@ -195,6 +195,11 @@ pub const CASES: &[ActionCase] = &[
         "clears_dirty=true",
         &["work mend,7---- hand-over-dirty hand-over-blame sync", "? save step=cleared"],
     ),
+    case(
+        "clear",
+        "clears_dirty=true unclean=true",
+        &["work add-blanks mend,7---- hand-over-dirty hand-over-blame sync", "? save step=cleared"],
+    ),
     case("clear", "clears_dirty=false step=synced", &["work hand-over-blame sync"]),
     case(
         "blame",
@@ -220,10 +225,18 @@ pub const CASES: &[ActionCase] = &[
         "compares=changes checkpoint_time=800 checkpoint_proof=confirmed",
         &["work mend blame-dirty compare,7-b1.2--,800,confirmed blame-dirty", "? save step=naming blamed_run=b1.2"],
     ),
+    case(
+        "blame",
+        "compares=others",
+        &[
+            "work mend blame-dirty compare,7-b1.2--,0,confirmed,others blame-dirty",
+            "? save step=naming blamed_run=b1.2",
+        ],
+    ),
     case("blame", "compares=nothing", &["work mend blame-dirty", "? save step=naming"]),
     case("named", "resyncing naming", &["work sync", "? KILL healer", "? save step=named"]),
     case("close", "resyncing named", &["? KILL healer", "work blame-dirty clear-dirty", "? save step=closing"]),
     case("heal", "resyncing closing", &["work sync", "? KILL healer", "? save step=healing"]),
     case("healed", "resyncing healing", &["work recheck", "? save step=healed"]),
-    case("sync", "step=cleared", &["work remove-listing sync", "? save step=synced"]),
+    case("sync", "step=cleared", &["work remove-listing require-shards sync", "? save step=synced"]),
 ];

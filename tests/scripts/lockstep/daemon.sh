@@ -23,6 +23,7 @@ prepare() {
   if [ -e "$volatile/state" ]; then restarted=true; else store "$stored/identity" 'a@a1 7.7'; fi
   own_addresses=192.0.2.1 peer_addresses=192.0.2.2 inherited_ports='' unclean=false
   peer=member peer_run=b1.2 peer_replica=b@b1 peer_epoch=7 peer_step=start link=ok peer_link=ok
+  rm -f -- "$volatile/uninspected"
   record 7 both
   eval "$GIVEN"
   if $restarted; then load_state; fi

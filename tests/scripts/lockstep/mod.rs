@@ -3,6 +3,7 @@
 mod actions;
 mod agent;
 mod cases;
+mod disk;
 mod node;
 
 use bricklayer::lockstep_program::{AGENT_SCRIPT, SCRIPT};

@@ -40,6 +40,9 @@ pub(crate) fn start(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
 }
 
 fn run(world: &mut World, at: &NodeName, volume: &str, task: &[&str]) -> Result<(), String> {
+    if let ["reserve", brick, size] = task {
+        return reserve(world, at, brick, size.parse::<u64>().map_err(|error| error.to_string())?);
+    }
     if !can_mount(world, at, &format!("localhost:/{volume}"), "") {
         return Err(format!("volume {volume} cannot be mounted; see /var/log/glusterfs/image-{volume}.log"));
     }
@@ -70,6 +73,18 @@ fn run(world: &mut World, at: &NodeName, volume: &str, task: &[&str]) -> Result<
         _ => return Err(format!("unknown task {task:?}")),
     };
     write(world, at, volume, image.as_ref());
+    Ok(())
+}
+
+/// The space counts as used once the image has its new size.
+fn reserve(world: &mut World, at: &NodeName, brick: &str, size: u64) -> Result<(), String> {
+    let node = world.node_mut(at);
+    let free = node.filesystem(brick).map_or(0, |it| it.free_kb * 1024);
+    let directory = node.directory_mut(brick).ok_or("[Errno 2] No such file or directory")?;
+    if free + directory.image.as_ref().map_or(0, |image| image.size) < size {
+        return Err("[Errno 28] No space left on device".to_owned());
+    }
+    directory.reserved_bytes = directory.reserved_bytes.max(size);
     Ok(())
 }
 

@@ -86,6 +86,7 @@ fn store(world: &mut World, brick: &BrickRef, image: Option<StoredImage>) {
     let (needed, mut freed) = (kb(&image), 0);
     on_brick(world, brick, |directory| {
         directory.syncs_shards &= image.is_some();
+        directory.reserved_bytes *= u64::from(image.is_some());
         freed = kb(&std::mem::replace(&mut directory.image, image));
     });
     let node = world.node_with(&brick.uuid).cloned();

@@ -20,6 +20,8 @@ pub(crate) fn query(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
             });
             lines.extend([format!("header\t{header} "), format!("outline\t{} ", outline.join(" "))]);
         }
+        let reserved = directory.reserved_bytes.max(directory.image.as_ref().map_or(0, |image| image.size));
+        lines.extend((reserved > 0).then(|| format!("shards\t{}", reserved >> 24)));
         lines.extend(has_plain_files(directory).then(|| "files\t-".to_owned()));
         lines.extend(directory.syncs_shards.then(|| "synced\tshards".to_owned()));
     }

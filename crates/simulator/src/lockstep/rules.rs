@@ -296,7 +296,7 @@ impl Facts {
     }
 
     fn own_brick_is_worse(&self) -> bool {
-        self.may_yield() && self.brick != Brick::Up && self.brick != self.peer_brick
+        self.may_yield() && self.brick != Brick::Up && (self.brick == Brick::Down || self.peer_brick == Brick::Up)
     }
 
     fn own_link_is_lost(&self) -> bool {
@@ -366,7 +366,13 @@ impl Facts {
         self.client == Phase::Waiting
             && match self.mode {
                 Mode::Alone => self.reaches_current(),
-                Mode::Together | Mode::Paused => self.are_both_current() && self.agree() && self.reaches_both(),
+                Mode::Together | Mode::Paused => {
+                    self.are_both_current()
+                        && self.agree()
+                        && self.reaches_both()
+                        && !self.unclean
+                        && !self.peer_unclean
+                }
             }
     }
 
@@ -401,7 +407,7 @@ impl Facts {
             | (Action::Begin, ..)
             | (Action::Adopt, Current::None, Current::Me) => true,
             (Action::Release, ..) | (Action::Adopt, _, Current::Both) => {
-                matches!(self.step, Step::Healed | Step::Synced)
+                self.brick != Brick::Down && matches!(self.step, Step::Healed | Step::Synced)
             }
             _ => false,
         }

@@ -65,8 +65,8 @@ impl ImageJob {
 }
 
 /// A running job counts as the first one, because only its end shows what is left.
-pub(super) fn steps(image: &ImageMount<'_>, jobs: Vec<ImageJob>) -> Vec<Step> {
-    let running = image.job().map(|(node, progress)| {
+pub(super) fn steps(image: &ImageMount<'_>, jobs: Vec<ImageJob>, running: Option<(&NodeName, &str)>) -> Vec<Step> {
+    let running = running.map(|(node, progress)| {
         (NodeQuery { node: node.clone(), command: image.query(node).command }, format!(": {progress}"))
     });
     let mut steps = Vec::new();

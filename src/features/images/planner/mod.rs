@@ -4,6 +4,7 @@ mod bricks;
 mod jobs;
 mod moves;
 mod nodes;
+mod reserve;
 
 use super::obstacles;
 use super::program::{self, ImageHeader, ImageTask};
@@ -36,14 +37,17 @@ fn assess_image(image: &ImageMount<'_>, images: &[ImageMount<'_>], found: &mut A
     let ready = conditions::image_ready(&image.mount.volume);
     let outline = image.outline();
     let is_current = |header: &ImageHeader| header.outline == outline || image.mount.image.is_none();
-    if image.header().is_some_and(is_current) && image.job().is_none() {
+    // A job that only reserves space leaves the image to others.
+    let running = image.job().filter(|_| image.header().is_none() || reserve::lacking(image).is_empty());
+    let is_ready = image.header().is_some_and(is_current) && running.is_none();
+    if is_ready {
         found.met(ready.clone());
     }
     if image.cx.intent.request.is_some() {
         return;
     }
     if let Some(why) = image.missing_report() {
-        let has_work = image.mount.awaits_move || image.header().is_none_or(|it| needs_growth(image, it.size));
+        let has_work = image.mount.awaits_move || image.header().is_none() || image.needs_growth();
         if has_work && why != UnknownReason::NotAsked {
             let answered = subject(image).is(SubjectState::Answering);
             let summary = format!("the bricks of volume {} to report its image", image.mount.volume);
@@ -57,7 +61,16 @@ fn assess_image(image: &ImageMount<'_>, images: &[ImageMount<'_>], found: &mut A
     if let Some(blocked) = obstacles::find(image) {
         return found.add_step(obstacles::step(&image.mount.volume, blocked).provides(ready));
     }
-    let mut all = Vec::from_iter(prepare(image, &outline).map(|job| job.with(|step| step.provides(ready))));
+    let creation = create(image, &outline);
+    let created = creation.as_ref().map(|job| job.is(SubjectState::Finished));
+    let lacking = reserve::lacking(image);
+    let adjustment = adjust(image, &outline).map(|job| {
+        job.with(|step| lacking.iter().map(|brick| reserve::reserved(image, brick)).fold(step, Step::requires))
+    });
+    let mut all: Vec<ImageJob> = creation.into_iter().chain(adjustment).collect();
+    if let (Some(first), false) = (all.first_mut(), is_ready) {
+        first.start.provides.push(ready);
+    }
     all.extend(if image.mount.awaits_move { moves::copy(image, images) } else { moves::clean_up(image) });
     if let Some(wait) = moves::await_mount(image) {
         for job in &mut all {
@@ -65,37 +78,45 @@ fn assess_image(image: &ImageMount<'_>, images: &[ImageMount<'_>], found: &mut A
         }
         found.add_step(wait);
     }
-    found.steps.extend(jobs::steps(image, all));
+    for (brick, desired) in lacking.iter().zip(image.mount.image.iter().cycle()) {
+        found.steps.extend(reserve::steps(image, brick, desired.size, created.clone()));
+    }
+    found.steps.extend(jobs::steps(image, all, running));
 }
 
-fn needs_growth(image: &ImageMount<'_>, size: u64) -> bool {
-    image.mount.image.is_some_and(|desired| desired.size.bytes() > size)
+fn create(image: &ImageMount<'_>, outline: &[String]) -> Option<ImageJob> {
+    let (desired, volume) = (image.mount.image.filter(|_| image.header().is_none())?, &image.mount.volume);
+    let size = reserve::first_size(desired.size);
+    let task = ImageTask::Create { is_live: image.mount.uses_image(), size, outline };
+    let (summary, outcome) = (format!("create an image on volume {volume}"), "the image to be created".to_owned());
+    let job = ImageJob::new(image, (Verb::Create, worker(image)?), &task, summary, outcome);
+    // Pacemaker may have a configuration that mounts the volume itself.
+    let answers = (image.agent() == MountAgent::Unknown).then(|| conditions::has_dc(image.cx.spec));
+    let options = image.volume.uses_lockstep().then(|| lockstep::options_set(volume));
+    let job = job.with(|step| answers.into_iter().chain(options).fold(step, Step::requires));
+    Some(job.with(|step| moves::with_pause(image, step.because(Difference::new("size", size.to_string())))))
 }
 
-/// The job that creates the image, or brings it up to date.
-fn prepare(image: &ImageMount<'_>, outline: &[String]) -> Option<ImageJob> {
-    let (size, volume, node) = (image.mount.image?.size, &image.mount.volume, worker(image)?);
-    let Some(header) = image.header() else {
-        let task = ImageTask::Create { is_live: image.mount.uses_image(), size, outline };
-        let (summary, outcome) = (format!("create an image on volume {volume}"), "the image to be created".to_owned());
-        let job = ImageJob::new(image, (Verb::Create, node), &task, summary, outcome);
-        // Pacemaker may have a configuration that mounts the volume itself.
-        let answers = (image.agent() == MountAgent::Unknown).then(|| conditions::has_dc(image.cx.spec));
-        let options = image.volume.uses_lockstep().then(|| lockstep::options_set(volume));
-        let job = job.with(|step| answers.into_iter().chain(options).fold(step, Step::requires));
-        return Some(moves::as_part(image, job.with(|step| step.because(Difference::new("size", size.to_string())))));
-    };
-    let (action, difference) = if needs_growth(image, header.size) {
-        ("grow", Difference::changed("size", ImageSize::of_bytes(header.size).to_string(), size.to_string()))
-    } else if header.outline != outline {
-        ("record the database of", Difference::new("outline", outline.join(" ")))
-    } else {
+/// The job that grows the image, or brings its outline up to date.
+fn adjust(image: &ImageMount<'_>, outline: &[String]) -> Option<ImageJob> {
+    let (size, volume, header) = (image.mount.image?.size, &image.mount.volume, image.header());
+    let before = header.map_or(reserve::first_size(size), |header| ImageSize::of_bytes(header.size));
+    let is_outlined = header.is_none_or(|header| header.outline == outline);
+    let (action, difference) = if before < size {
+        ("grow", Difference::changed("size", before.to_string(), size.to_string()))
+    } else if is_outlined {
         return None;
+    } else {
+        ("record the database of", Difference::new("outline", outline.join(" ")))
     };
     let (summary, outcome) =
         (format!("{action} the image on volume {volume}"), "the image to be up to date".to_owned());
-    let job = ImageJob::new(image, (Verb::Grow, node), &ImageTask::Adjust { size, outline }, summary, outcome);
-    Some(job.with(|step| step.because(difference)))
+    let job =
+        ImageJob::new(image, (Verb::Grow, worker(image)?), &ImageTask::Adjust { size, outline }, summary, outcome);
+    // Only one program can have the image, so a new service goes first.
+    let is_new = is_outlined && image.mount.uses_image() && image.in_cib() != Some(true);
+    let started = is_new.then(|| conditions::pacemaker_configured(image.cx.spec));
+    Some(job.with(|step| started.into_iter().fold(step.because(difference), Step::requires)))
 }
 
 /// What must hold before Pacemaker begins to mount the images of `service`.

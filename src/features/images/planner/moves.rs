@@ -10,14 +10,12 @@ use crate::features::images::state::ImageMount;
 use crate::model::{Difference, Hazard, Risk, Sentence, Step, SubjectState, Verb};
 
 /// No part of a move begins unless its pause is allowed.
-pub(super) fn as_part(image: &ImageMount<'_>, job: ImageJob) -> ImageJob {
+pub(super) fn with_pause(image: &ImageMount<'_>, step: Step) -> Step {
     let is_disabled = image.pacemaker().is_some_and(|it| it.cib.is_disabled(image.service.as_str()));
     if !image.mount.awaits_move || is_disabled {
-        return job;
+        return step;
     }
-    job.with(|step| {
-        step.at_risk(Risk::Disruptive, Sentence::about(image.service).words("stops at the end of the move"))
-    })
+    step.at_risk(Risk::Disruptive, Sentence::about(image.service).words("stops at the end of the move"))
 }
 
 pub(super) fn copy(image: &ImageMount<'_>, all: &[ImageMount<'_>]) -> Vec<ImageJob> {
@@ -43,7 +41,8 @@ fn copy_job(image: &ImageMount<'_>, verb: Verb, what: &str, cib_version: Option<
 
 /// `None` once it has ended, or the service has been stopped.
 fn first_copy(image: &ImageMount<'_>) -> Option<ImageJob> {
-    let (job, ran) = (as_part(image, copy_job(image, Verb::Copy, "the files", None)?), &image.cx.intent.ran);
+    let (job, ran) =
+        (copy_job(image, Verb::Copy, "the files", None)?.with(|step| with_pause(image, step)), &image.cx.intent.ran);
     let is_copied = ran.contains(&job.start.id) && image.job().is_none() && job.failure(image).is_none();
     let is_past = image.held_version().is_some() || ran.contains(&subject(image).step_id(Verb::Move));
     (!is_copied && !is_past).then_some(job)
@@ -59,12 +58,13 @@ fn last_copy(image: &ImageMount<'_>) -> Option<ImageJob> {
     }))
 }
 
-/// A copy that takes the image while the service is about to start would keep it stopped until its end.
+/// A job that takes the image while the service is about to start would keep it stopped until its end.
 pub(super) fn await_mount(image: &ImageMount<'_>) -> Option<Step> {
     let (pacemaker, service) = (image.pacemaker()?, image.service.as_str());
     let is_starting = !pacemaker.cib.is_disabled(service) && pacemaker.state.failures_of(service).next().is_none();
     let is_unmounted = image.in_cib() == Some(true) && image.holder().is_none() && image.job().is_none();
-    if !(image.mount.awaits_move && is_starting && is_unmounted && first_copy(image).is_some()) {
+    let has_job = if image.mount.awaits_move { first_copy(image).is_some() } else { image.needs_growth() };
+    if !(has_job && is_starting && is_unmounted) {
         return None;
     }
     let wait = Step::wait(&subject(image), Verb::Start, format!("service {service} to mount its image"), POLL);

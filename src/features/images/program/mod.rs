@@ -15,6 +15,9 @@ const QUERY_IMAGE: Script = script!("query-image", "../scripts/sync-flag.sh", ".
 const SYNC_SHARDS: Script = script!("sync-shards", "../scripts/sync-flag.sh", "../scripts/sync-shards.sh");
 /// The version of the header that this release reads.
 const HEADER_FORMAT: u32 = 1;
+const SHARD_BYTES: u64 = 16 << 20;
+/// The progress of a job begins with this while its client creates shards.
+pub(super) const ALLOCATING: &str = "allocating";
 
 macro_rules! modules {
     ($($module:ident)*) => { [$(include_str!(concat!("image/", stringify!($module), ".py"))),*] };
@@ -22,8 +25,8 @@ macro_rules! modules {
 
 static TEXT: LazyLock<String> = LazyLock::new(|| {
     let modules = modules!(
-        drain rpc volfile brick system header client loop claim crash outline filesystem errors service session jobs
-        create move __main__
+        drain rpc volfile brick layout blanks system record loop client header claim crash outline filesystem check errors
+        service session jobs reserve create move __main__
     );
     python::single_file(concat!("#!/usr/bin/python3 -IS\n", include_str!("image/__init__.py")), &modules)
 });
@@ -78,6 +81,8 @@ pub(crate) struct ImageReport {
     /// Whether the brick has other files than the image.
     pub(super) has_files: bool,
     pub(super) synced: SyncedFiles,
+    /// The bytes of the brick's shards, also of those beyond the end of the image.
+    pub(super) reserved: u64,
 }
 
 /// The files for which a brick syncs each write.
@@ -111,6 +116,7 @@ fn read_report(output: &Output) -> Result<ImageReport, ReadError> {
                     header.outline = value.split_whitespace().map(str::to_owned).collect();
                 }
             }
+            "shards" => report.reserved = field(value)?.map_or(0, |count: u64| count * SHARD_BYTES),
             "files" => report.has_files = true,
             "synced" => report.synced = if value == "all" { SyncedFiles::All } else { SyncedFiles::Shards },
             other => return Err(ReadError::Garbled(format!("unknown kind `{other}`"))),
@@ -134,6 +140,11 @@ pub(super) enum ImageTask<'a> {
         is_live: bool,
         size: ImageSize,
         outline: &'a [String],
+    },
+    /// Creates the shards for this size on a brick of the node.
+    Reserve {
+        brick: &'a AbsPath,
+        size: ImageSize,
     },
     /// Grows the image, and sets the files of its outline.
     Adjust {
@@ -159,6 +170,7 @@ impl ImageTask<'_> {
             Self::Create { is_live, size, outline } => {
                 sized(&["create", if *is_live { "live" } else { "spare" }], size, outline)
             }
+            Self::Reserve { brick, size } => sized(&["reserve", brick.as_str()], size, &[]),
             Self::Adjust { size, outline } => sized(&["adjust"], size, outline),
             Self::Copy { into_image, cib_version } => {
                 ["move", if *into_image { "in" } else { "out" }, cib_version.unwrap_or("-")].map(str::to_owned).into()

@@ -22,6 +22,7 @@ if [ -s "$disk" ]; then
   line header "$(head -c 512 -- "$disk" | tr -d '\000')"
   line outline "$(head -c 4096 -- "$disk" | tail -c +513 | tr -d '\000')"
 fi
+if [ -d "$brick/.shard" ]; then line shards "$(find "$brick/.shard" -mindepth 1 -maxdepth 1 -printf . | wc -c)"; fi
 first=$(find "$brick" -mindepth 1 -maxdepth 1 ! -name '.glusterfs*' ! -name .shard ! -name .bricklayer-image \
   ! -name .trashcan -print -quit)
 if [ -n "$first" ]; then line files -; fi

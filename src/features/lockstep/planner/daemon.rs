@@ -53,6 +53,8 @@ pub(super) fn assess(
             mount_point: mount.path.as_str(),
         };
         let daemon = NodeDaemon { cx, name, node: &own.node, unit };
+        // `status` has only the answers that a plan has asked for.
+        cx.prefetch(&own.node, &program::vitals(name.as_str()));
         let is_written = daemon.write_unit(gluster, found);
         daemon.run(is_written, &start_conditions, found);
     }

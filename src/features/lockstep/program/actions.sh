@@ -104,7 +104,13 @@ do_trim() {
 do_clear() {
   set -- hand-over-blame sync
   if $clears_dirty; then set -- hand-over-dirty "$@"; fi
-  if [ "$step" = start ]; then work "mend,$epoch-$run-$noted_run" "$@" && step=cleared; else work "$@"; fi
+  if [ "$step" != start ]; then
+    work "$@"
+    return
+  fi
+  set -- "mend,$epoch-$run-$noted_run" "$@"
+  if $unclean; then set -- add-blanks "$@"; fi
+  work "$@" && step=cleared
 }
 
 # The marks stay until they are healed, so a further epoch needs new ones only if the peer has restarted.
@@ -114,8 +120,9 @@ do_blame() {
   if [ "$compares" = nothing ]; then
     work mend blame-dirty
   else
-    work mend blame-dirty "compare,$epoch-$peer_run-$run,$checkpoint_time,$checkpoint_proof" blame-dirty &&
-      blamed_run=$peer_run
+    scope=0,confirmed,others
+    if [ "$compares" != others ]; then scope=$checkpoint_time,$checkpoint_proof; fi
+    work mend blame-dirty "compare,$epoch-$peer_run-$run,$scope" blame-dirty && blamed_run=$peer_run
   fi && step=naming
 }
 
@@ -127,4 +134,5 @@ do_close() { finish_healer && work blame-dirty clear-dirty && step=closing; }
 do_heal() { work sync && finish_healer && step=healing; }
 # An empty index is no proof, because the disk may have been full for a moment.
 do_healed() { work recheck && read_bricks && [ "$brick" != down ] && ! $blames && step=healed; }
-do_sync() { work remove-listing sync && step=synced; }
+# The brick may have logged an error of the last writes only a moment ago.
+do_sync() { work remove-listing require-shards sync && read_bricks && [ "$brick" = up ] && step=synced; }

@@ -74,8 +74,8 @@ sync_bricks() {
   for path in $bricks; do sync_brick "$path" || return; done
 }
 
-# sync_brick PATH: the kernel reports a lost write only once.
-sync_brick() { sync --file-system -- "$1/.glusterfs" || { touch -- "$volatile/unsynced"; return 1; }; }
+# shellcheck disable=SC2086 # numbers
+sync_brick() { (exec_worker flush "$1" ${brick_pids-}); }
 
 # accept_confirmation PROPOSAL
 accept_confirmation() {

@@ -10,7 +10,12 @@ mark_clean_stop() {
   load_identity
   load_state
   find_bricks
-  if $unclean || [ -e "$volatile/suspect" ] || [ -e "$volatile/unsynced" ]; then return; fi
+  mkdir -p -- "$volatile/defects" && read_logs
+  if [ -e "$volatile/refused" ] || has_defect write || has_defect other; then
+    forget_indexed
+    return
+  fi
+  if $unclean || [ -e "$volatile/suspect" ]; then return; fi
   if grep -qs . "$cgroups/$group/cgroup.procs"; then return; fi
   for path in $bricks; do
     (! is_served "$volume" "$path" && sync_brick "$path" && overwrite /dev/fd/3 "$replica") 3>"$path/$clean_marker"
@@ -32,7 +37,7 @@ has_stopped_cleanly() {
 
 # use_clean_markers: moves their meaning to the state of this boot.
 use_clean_markers() {
-  if [ ! -e "$volatile/state" ]; then mkdir -p -- "$volatile" && load_identity && load_state && save_state; fi
+  if [ ! -e "$volatile/state" ]; then begin_boot && load_identity && load_state && save_state; fi
   remove_clean_markers
 }
 

@@ -39,8 +39,11 @@ check_rarely() {
   if [ -e "$stored/record" ] && ! is_one_sector "$stored/record"; then
     store "$stored/record" "$(cat "$stored/record")"
   fi
+  note_watch
   if is_disk_stalled; then return; fi
   (keep_ballast &)
+  (reserve_logs &)
+  keep_indexed
   if [ "$holder" = both ] && has_dirty_entries; then (exec_tasks find-leftovers &); fi
 }
 
@@ -51,9 +54,11 @@ has_dirty_entries() {
   return 1
 }
 
-# note_suspicion: the worker and the resource agent leave a file if a sync has failed, or a change is unfinished.
+# note_suspicion: the worker and the resource agent leave a file if a change is unfinished, or older data was used.
 note_suspicion() {
-  if [ -e "$volatile/unsynced" ]; then doubt_disk && rm -f -- "$volatile/unsynced"; fi
+  if [ -e "$volatile/loss" ]; then
+    store "$stored/loss" "$(date +%s) $(cut -c -400 -- "$volatile/loss")" && rm -f -- "$volatile/loss"
+  fi
   if [ "$holder" = both ] && [ -e "$volatile/suspect" ]; then
     unclean=true && save_state && rm -f -- "$volatile/suspect"
   fi
@@ -95,6 +100,8 @@ round() {
   decide
   drop_stale_job
   keep_healer
+  keep_repairs
+  answer_guest
   keep_alive
   publish
   keep_checkpoints
@@ -120,14 +127,16 @@ run_protocol() {
   next_check=0 quick_until=0 woken=false inherited=false permanent_for='' next_beat=0 asking_since=0 trim_at=0
   probed_at=0 probed_for='' announce_at=0 rewound=false has_lost_disk=false was_member=false old_fencing=''
   proposal=- peer_proposal=- confirmation=- syncer='' syncing_for=- propose_at=0 behind=false peer_behind=false
-  brick_pids='' fencer='' calm=false doubts_ports=false
-  unpack_worker && forget_healer || exit
+  brick_pids='' fencer='' calm=false doubts_ports=false checkpoints=false indexed=false was_failing=false
+  unpack_worker && forget_healer && mkdir -p -- "$volatile/defects" || exit
   trap 'woken=true' USR1
   echo "$$" >"$volatile/pid"
   sync_stored
   load_identity
   load_record
+  begin_boot
   load_state
+  if has_defect write || has_defect other; then has_lost_disk=true; fi
   # A daemon can be killed while it brakes.
   if [ "$mode" = alone ]; then thaw_readers; fi
   while :; do
@@ -155,6 +164,7 @@ recover() {
   load_record
   load_state
   me=${replica%@*} blamed_run=- holder=none run=-
+  if has_defect gaps; then : >"$volatile/accept-gaps"; fi
   drop_checkpoint 'its recovery' && renew_identity "$known_stamps" &&
     write_record "$((epoch / 2 * 2 + 1000000))" "$replica" && systemctl start "bricklayer-lockstep-$volume.service"
 }

@@ -43,14 +43,24 @@ is_stopped() { read -r _ _ process_state _ <"/proc/$1/stat" && [ "$process_state
 doubt_disk() {
   unclean=true blamed_run=- has_lost_disk=true
   drop_checkpoint 'its disk failed or was unmounted'
+  forget_indexed
   save_state
 }
 
-# read_bricks: sets brick, brick_pids, has_room and blames, and notices if a brick has been replaced.
+# read_bricks: sets brick, brick_pids, has_disks, has_room, blames and indexed, and notices if a brick has been replaced.
 read_bricks() {
-  brick=up blames=false stamps='' brick_pids='' has_room=true
+  probe_bricks
+  load_record
+  read_disk
+  # A new run makes the peer repeat a comparison whose repairs were not synced yet.
+  if $has_lost_disk && [ "$brick" != down ] && [ "$brick" != failing ]; then rewound=true has_lost_disk=false; fi
+  if [ -e "$stored/indexed" ]; then indexed=true; else indexed=false; fi
+}
+
+probe_bricks() {
+  brick=up blames=false stamps='' brick_pids='' has_room=true has_disks=true
   if is_disk_stalled; then
-    brick=down
+    brick=down has_disks=false
     return
   fi
   read_generation
@@ -59,12 +69,14 @@ read_bricks() {
       ! restore_deferred "$path" ||
       ! space=$(stat -f -c '%a %b' -- "$path") ||
       ! entry=$(find "$path/.glusterfs/indices/xattrop" -ignore_readdir_race -name '????????-????-*' -print -quit); then
-      brick=down
+      brick=down has_disks=false
+      : >"$volatile/uninspected"
+      note_broken_disk "$path"
       doubt_disk
       return
     fi 2>/dev/null
     if ! is_served "$volume" "$path" || is_stopped "$pid"; then
-      brick=down
+      brick=down brick_pids=''
       return
     fi
     stamps=${stamps:+$stamps }$stamp brick_pids="$brick_pids $pid"
@@ -72,13 +84,12 @@ read_bricks() {
     # A brick refuses writes below 1 % (`storage.reserve`).
     if [ "$((${space% *} * 80))" -lt "${space#* }" ]; then brick=full; fi
     # Without any space, a change can fail on one brick and leave no mark.
-    if [ "$holder" = both ] && [ "${space% *}" -lt 256 ]; then
-      unclean=true && drop_checkpoint 'its disk was full' && save_state
+    if [ "${space% *}" -lt 256 ]; then
+      forget_indexed
+      if [ "$holder" = both ]; then unclean=true && drop_checkpoint 'its disk was full' && save_state; fi
     fi
     if [ -n "$entry" ]; then blames=true; fi
   done
-  # A new run makes the peer repeat a comparison whose repairs were not synced yet.
-  if $has_lost_disk; then rewound=true has_lost_disk=false; fi
   update_identity "$stamps" || brick=down
 }
 
@@ -135,7 +146,6 @@ gather_facts() {
   read_clock
   facts_began=$now_ms
   read_bricks
-  load_record
   read_run
   read_peer
   read_checkpoint
@@ -144,5 +154,6 @@ gather_facts() {
   read_links
   read_names
   read_progress
+  read_guest
   note_pace "$((now_ms - facts_began))"
 }

@@ -1,7 +1,8 @@
 # The process that copies from the current replica to the outdated one.
 #
 # If the marks are not clear, GlusterFS guesses the direction, and can choose the outdated replica. So its own self-heal
-# daemon is off, and this one runs only during a resync. The worker heals until the pause, and GlusterFS the rest.
+# daemon is off, and this one runs only during a resync. The worker does nearly all of the work, and GlusterFS heals
+# the marks that are left after that.
 # shellcheck disable=SC2034,SC2154
 
 # print_healer_graph: prints a volfile for a self-heal daemon. It has no quorum, because with one it would also guess if
@@ -33,12 +34,11 @@ keep_healer() {
     names-* | files-*) exec_tasks "heal,$heals" & ;;
     data-*)
       print_healer_graph >"$volatile/healer.vol" && rm -f -- "$volatile/problem" || return
-      glusterfs --no-daemon --volfile="$volatile/healer.vol" --client-pid=-6 --process-name=lockstep-healer \
-        --log-file="/var/log/glusterfs/lockstep-$volume.log" &
+      options=--no-daemon,--volfile=$volatile/healer.vol,--client-pid=-6,--process-name=lockstep-healer
+      exec_tasks "heal-data,glusterfs,$options,--log-file=/var/log/glusterfs/lockstep-$volume.log" &
       ;;
   esac
   healer=$! healer_heals=$heals
-  if [ "$heals" = data ]; then (exec_tasks "follow,$healer" &); fi
 }
 
 # finish_healer: fails until the bricks have answered the worker's last requests.

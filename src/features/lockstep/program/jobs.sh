@@ -12,7 +12,7 @@ exec_worker() {
   cd -- "$volatile" && exec python3 -E -S -X utf8 -m "worker.$module" "$@"
 }
 
-exec_tasks() { exec_worker tasks "$volfile" "$own_host" "$@"; }
+exec_tasks() { export BRICK_PIDS="$brick_pids" && exec_worker tasks "$volfile" "$own_host" "$@"; }
 
 has_ended() { ! kill -s 0 "$1" 2>/dev/null; }
 

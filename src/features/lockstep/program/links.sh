@@ -42,9 +42,10 @@ read_links() {
       ;;
     waiting) peer_accepts_clients || peer_link=closed ;;
   esac
+  # A failing disk with the only current replica stays in use, so that a resync can copy from it.
   if [ "$peer" = member ]; then
-    case $brick-$peer_brick in down-* | full-up) link=closed ;; esac
-    case $peer_brick-$brick in down-* | full-up) peer_link=closed ;; esac
+    case $brick-$peer_brick-$current in failing-up-me) ;; down-* | full-up-* | failing-up-*) link=closed ;; esac
+    case $peer_brick-$brick-$current in failing-up-peer) ;; down-* | full-up-* | failing-up-*) peer_link=closed ;; esac
   elif [ "$brick" = down ]; then
     link=closed
   fi

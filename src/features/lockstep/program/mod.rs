@@ -3,6 +3,7 @@
 //! The volume acknowledges a write only on both bricks. The daemon on each brick node keeps a record of which replicas
 //! are current, lets the local client continue alone once that is safe, and resyncs an outdated replica.
 
+mod disk;
 mod report;
 pub mod switch;
 mod vitals;
@@ -17,6 +18,7 @@ use crate::model::{Command, Program, Query};
 use crate::tools::{MARK, gluster_options, node};
 
 pub use crate::desired::lockstep::{AGENT_FILE, OPTIONS, SCRIPT_FILE, unit_file, unit_name};
+pub use disk::{DiskEvent, DiskHealth};
 pub use report::{CurrentReplicas, DaemonReport};
 pub use vitals::vitals;
 
@@ -45,14 +47,16 @@ pub const SCRIPT: &str = concat!(
     include_str!("inherit.sh"),
     include_str!("pause.sh"),
     worker!(
-        __init__ brick clock comparison contents crew drain files follower handles healer listing marks metadata names
-        programs race replica results rpc scans space tasks tree volfile
+        __init__ blanks brick clock comparison contents crew drain files flush follower gaps handles healer layout listing
+        locked marks metadata names programs race repair replica results rpc scans sectors space tasks tree volfile
     ),
     include_str!("jobs.sh"),
     include_str!("generation.sh"),
     include_str!("checkpoint.sh"),
     include_str!("clean-stop.sh"),
     include_str!("ballast.sh"),
+    include_str!("disk.sh"),
+    include_str!("guest.sh"),
     include_str!("healer.sh"),
     include_str!("peer.sh"),
     include_str!("witness.sh"),

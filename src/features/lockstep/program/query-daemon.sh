@@ -1,6 +1,6 @@
 # query-lockstep-daemon VOLUME: prints whether the daemon has missed its heartbeat, and what last kept a resync from
-# going on. Then prints the progress of a resync, and why it is a full one. The daemon of an earlier release may have
-# none of these files.
+# going on. Then prints the progress of a resync, and why it is a full one, and the errors of the disk. The daemon of
+# an earlier release may have none of these files.
 set -u
 volatile=/run/bricklayer/lockstep-$1
 hangs=false problem=-
@@ -14,4 +14,16 @@ for name in progress reason; do
   line=''
   { read -r line <"$volatile/$name"; } 2>/dev/null
   [ -z "$line" ] || printf '%s\t%s\n' "$name" "$line"
+done
+for name in disk loss; do
+  if { read -r time line <"/var/lib/bricklayer/lockstep/$1/$name"; } 2>/dev/null; then
+    printf '%s\t%s %s %s\n' "$name" "$time" "$(($(date +%s) - time))" "$line"
+  fi
+done
+for file in "$volatile"/defects/*; do
+  [ -e "$file" ] || continue
+  line=''
+  case $file in *~) { read -r line <"$volatile/unrepaired"; } 2>/dev/null ;; esac
+  name=${file##*/}
+  printf 'defect\t%s %s\n' "${name%%[.~]*}" "$line"
 done

@@ -1,5 +1,5 @@
 //! Parses the report that each lockstep daemon publishes as a node attribute:
-//! `RUN,ECHO,EPOCH,CURRENT,SINCE,BRICK,STEP,SEALED,UNCLEAN,ASKS,DETACHED,INHERITED,DOUBTS,REJECTS,BEHIND`.
+//! `RUN,ECHO,EPOCH,CURRENT,SINCE,BRICK,STEP,SEALED,UNCLEAN,ASKS,DETACHED,INHERITED,DOUBTS,REJECTS,BEHIND,INDEXED`.
 
 use jiff::Timestamp;
 
@@ -18,6 +18,7 @@ pub enum CurrentReplicas {
 
 /// The fields of a report that bricklayer uses. The others are for the peer.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "they are fields of the attribute")]
 pub struct DaemonReport {
     /// The id of this node's replica.
     pub replica: String,
@@ -26,8 +27,10 @@ pub struct DaemonReport {
     pub current: CurrentReplicas,
     /// When `current` last changed.
     pub since: Option<Timestamp>,
-    /// Whether the node's brick is `up`, `full` or `down`.
+    /// Whether the node's brick is `up`, `full`, `failing` or `down`.
     pub brick: String,
+    /// Whether its replica may differ in writes that were never acknowledged.
+    pub is_unclean: bool,
     /// Whether the service on this node has mounted the volume before it moved to lockstep.
     pub has_inherited_client: bool,
     /// Whether Pacemaker shows the other node as down, but has neither fenced it nor seen it shut down.
@@ -59,6 +62,7 @@ impl DaemonReport {
             current,
             since,
             brick: brick.to_owned(),
+            is_unclean: flag(8),
             has_inherited_client: flag(11),
             doubts_peer_is_off: flag(12),
             rejects_peer: fields.get(13).is_some_and(|run| *run != "-"),
@@ -79,6 +83,7 @@ mod tests {
             current: CurrentReplicas::Only { node: "node02".to_owned(), replica: "9f3c".to_owned() },
             since: Timestamp::from_second(1_700_000_000).ok(),
             brick: "full".to_owned(),
+            is_unclean: false,
             has_inherited_client: false,
             doubts_peer_is_off: false,
             rejects_peer: false,

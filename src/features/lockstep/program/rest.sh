@@ -31,13 +31,14 @@ nap() {
 
 is_calm() {
   $checkpoints && reaches_both && $has_room && ! $inherited && [ "$action-$mode-$peer_brick" = wait-together-up ] &&
-    [ "$client" != mounting ] && [ "$report" = "$published_report" ]
+    [ "$client" != mounting ] && [ "$report" = "$published_report" ] && [ -z "$repairer" ] &&
+    { ! has_defect '' || [ "$now_ms" -lt "$((repair_at - longest_doze_ms))" ]; }
 }
 
 may_doze() {
   read_clock
   $calm && ! $woken && [ "$now_ms" -lt "$doze_until" ] && has_ended "$probe" && read_signs &&
-    [ "$signs" = "$noted_signs" ]
+    [ "$signs" = "$noted_signs" ] && ! has_log_news
 }
 
 # note_signs: precedes the facts, so that no event gets lost between the two.

@@ -5,12 +5,13 @@
 #
 #   epoch     the number of the record: odd if both replicas are current, even if one is, 0 without a record
 #   current   the current replicas: both, me, peer, none (no record), or lost (a replica that has been replaced since)
-#   brick     up, full or down
+#   brick     up, full, failing (its disk has refused a write, and is not repaired yet) or down
 #   step      the progress of the resync in this epoch: start, then
 #               on the current node:  naming, named, closing, healing, healed
 #               on the outdated node: cleared, synced
 #   sealed    whether this node has promised not to write alone any more in this epoch
 #   unclean   whether this replica may differ from the other one in writes that were never acknowledged
+#   indexed   whether this brick's indices list each shard of an image that may differ, also after a power cut
 #   detached  whether no client of this node can write to the outdated brick
 #   restored  whether the other node has seen a later generation of this replica, as after a return to a snapshot
 #   blamed    whether this node has compared the replicas since the peer's Pacemaker started, in this resync
@@ -46,7 +47,8 @@ when() {
 #   gate          whether Pacemaker may place the service here
 #   heals         what the healer copies to the peer: nothing, names, files (also data, without locks) or data
 #   cleans        whether the action ends `unclean`
-#   compares      which contents `blame` compares: nothing (nor names and metadata), changes (since the checkpoint) or all
+#   compares      which contents `blame` compares: nothing (nor names and metadata), changes (since the checkpoint),
+#                 others (all but the shards of an image) or all
 #   resumable     whether a comparison of all contents may make a checkpoint as it goes
 #   checkpoints   whether this node proposes checkpoints, and confirms those of the peer
 #   clears_dirty  whether `clear` also removes dirty marks
@@ -96,6 +98,7 @@ decide() {
   if starts_first_record || ends_resync; then cleans=true; fi
   if ! $blamed && { $unclean || $peer_unclean; }; then compares=all; fi
   if [ "$compares" = all ] && [ "$checkpoint" = common ] && $steady; then compares=changes; fi
+  if [ "$compares" = all ] && $indexed && $peer_indexed; then compares=others; fi
   if $steady && ! has_any_sealed; then resumable=true; fi
   if are_both_current && agree && [ "$brick" = up ] && ! $unclean; then checkpoints=true; fi
   if ! has_any_sealed; then clears_dirty=true; fi
@@ -163,7 +166,7 @@ peer_starts_first_record() {
     { $peer_asks || ! $first; }
 }
 
-own_brick_is_worse() { may_yield && [ "$brick" != up ] && [ "$brick" != "$peer_brick" ]; }
+own_brick_is_worse() { may_yield && [ "$brick" != up ] && { [ "$brick" = down ] || [ "$peer_brick" = up ]; }; }
 own_link_is_lost() { may_yield && is_writer && [ "$link" != ok ] && [ "$peer_link" = ok ]; }
 is_asked_to_yield() { may_yield && $peer_asks && ! { $first && needs_peer_to_yield; }; }
 
@@ -197,9 +200,11 @@ may_write_alone() {
   is_one_current && ! $sealed && is_writer && [ "$mode" != alone ] && { [ "$current" = me ] || agree; }
 }
 
+# A write to both bricks would remove the entries that a power cut has left in their indices.
 may_mount() {
   [ "$client" = waiting ] || return
-  if [ "$mode" = alone ]; then reaches_current; else are_both_current && agree && reaches_both; fi
+  if [ "$mode" = alone ]; then reaches_current; return; fi
+  are_both_current && agree && reaches_both && ! $unclean && ! $peer_unclean
 }
 
 may_resume() { is_paused && $sealed && source_is_at healing healed && reaches_both; }
@@ -239,7 +244,9 @@ data_is_healed() { is_source && [ "$step" = healing ] && [ "$brick" != down ] &&
 peer_has_healed() { is_sink && [ "$step" = cleared ] && [ "$peer_step" = healed ] && ! is_paused; }
 peer_has_synced() { is_source && [ "$step" = healed ] && [ "$peer_step" = synced ]; }
 
+# A disk can refuse a write after the last step. That replica stays unclean, also if its brick is down by now.
 ends_resync() {
+  [ "$brick" = up ] || [ "$brick" = full ] || return
   { [ "$action" = release ] || [ "$action-$peer_current" = adopt-both ]; } &&
     { [ "$step" = healed ] || [ "$step" = synced ]; }
 }

@@ -49,9 +49,10 @@ load_record() {
   fi
 }
 
-# write_record EPOCH HOLDER [SINCE]: no healer or job may outlive the epoch in which it was started.
+# write_record EPOCH HOLDER [SINCE]: no healer, repair or job may outlive the epoch in which it was started.
 write_record() {
   stop_healer
+  stop_repairer
   cancel_job
   step=start
   save_state || return
@@ -70,14 +71,14 @@ update_identity() {
   case "$1 " in
     "$known_stamps ") ;;
     "$known_stamps "*) store "$stored/identity" "$replica $1" && known_stamps=$1 ;;
-    *) renew_identity "$1" ;;
+    *) rm -f -- "$stored/disk" "$volatile"/defects/* && renew_identity "$1" ;;
   esac
 }
 
 renew_identity() {
   read -r uuid </proc/sys/kernel/random/uuid
   unclean=true sealed_epoch=-
-  drop_checkpoint 'its replica was replaced' || return
+  drop_checkpoint 'its replica was replaced' && forget_indexed || return
   save_state && rm -f -- "$stored/record" && sync_stored && store "$stored/identity" "$me@${uuid%%-*} $1" &&
     load_identity
 }

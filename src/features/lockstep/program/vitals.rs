@@ -1,5 +1,6 @@
 //! What a daemon's report cannot show: that the daemon still runs its rounds, and how its resync is going.
 
+use super::disk::DiskHealth;
 use crate::model::{Command, NodeName, Output, Program, Query, ReadError, ResyncPhase, Script, script};
 use crate::tools::{field, succeeded};
 
@@ -7,13 +8,14 @@ const QUERY_LOCKSTEP_DAEMON: Script = script!("query-lockstep-daemon", "query-da
 /// The rate of a phase that has run for fewer seconds predicts too little.
 const SHORTEST_SAMPLE: u64 = 5;
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Vitals {
     /// Whether the daemon has missed its heartbeat. Pacemaker keeps its last report all the same.
     pub hangs: bool,
     pub resync_problem: Option<String>,
     /// Why the resync compares the contents of all files.
     pub full_because: Option<String>,
+    pub disk: DiskHealth,
     /// `PHASE DONE TOTAL SECONDS`
     progress: Option<String>,
 }
@@ -48,6 +50,7 @@ pub fn vitals(volume: &str) -> Query<Vitals> {
             resync_problem: field(problem)?,
             full_because: value("reason"),
             progress: value("progress"),
+            disk: DiskHealth::of(lines.clone()),
         })
     }
     Query { command: Command::reads(Program::Script(QUERY_LOCKSTEP_DAEMON), [volume]), read }
@@ -73,7 +76,7 @@ mod tests {
             ("checking -1 100 60", None),
             ("checking 1", None),
         ] {
-            let vitals = Vitals { hangs: false, resync_problem: None, full_because: None, progress: Some(line.into()) };
+            let vitals = Vitals { progress: Some(line.into()), ..Vitals::default() };
             assert_eq!(vitals.phase(&NodeName::new("n1").unwrap()).map(|it| it.to_string()).as_deref(), shown);
         }
     }

@@ -25,6 +25,14 @@ def read_pairs(file: Path) -> dict[str, str]:
     return dict(line.split("=", 1) for line in file.read_text(errors="replace").splitlines() if "=" in line)
 
 
+def read_event(file: Path) -> tuple[bool, str]:
+    """Returns whether it is from the last day, and its text."""
+    with suppress(FileNotFoundError, ValueError):
+        seconds, text = file.read_text(errors="replace").strip().split(" ", 1)
+        return time.time() - int(seconds) < 86400, text
+    return False, ""
+
+
 def own_bricks() -> Iterator[tuple[str, Path, Path]]:
     """The volume, the directory and the PID file of each brick that should run here."""
     for file in sorted(GLUSTERD.glob("vols/*/bricks/*")):
@@ -51,7 +59,8 @@ class NodeChecks:
         self.site, self.cluster, self.announced = site, cluster, announced
 
     def run(self) -> list[Finding]:
-        checks = [self.disks, self.images, self.bricks, self.comparisons, self.backups, self.certificates, self.answers]
+        checks = [self.disks, self.sectors, self.images, self.bricks, self.comparisons]
+        checks += [self.backups, self.certificates, self.answers]
         findings = []
         for name, (rows, error) in in_children({it.__name__: partial(list, it()) for it in checks}, 20).items():
             key, node = f"check {name} {self.site.node}", self.site.node
@@ -86,6 +95,24 @@ class NodeChecks:
                 yield Finding(name, f"{name} is read-only; look for disk errors with `dmesg` there")
             else:
                 yield fine(name, f"{name} is writable")
+
+    def sectors(self) -> Iterator[Finding]:
+        """`lockstep/program/disk.sh` writes these files."""
+        node, status = self.site.node, self.site.command("status")
+        for folder in sorted(Path("/var/lib/bricklayer/lockstep").glob("*")):
+            volume, (is_recent, error) = folder.name, read_event(folder / "disk")
+            disks, _, what = error.partition(" ")
+            if error and (is_recent or any(Path(f"/run/bricklayer/lockstep-{volume}/defects").glob("*"))):
+                hint = f"check it with `dmesg` and `smartctl -a {disks.partition(',')[0]}` there, and run {status}"
+                yield Finding(f"disk {volume} {node}", f"disk {disks} on {node} {what}; {hint}", delay=10)
+            else:
+                yield fine(f"disk {volume} {node}", f"the disk of volume {volume} on {node} has no new errors")
+            is_recent, place = read_event(folder / "loss")
+            if is_recent:
+                text = f"volume {volume} may have lost data: {place} can be outdated; run {status}"
+                yield Finding(f"loss {volume} {node}", text, delay=10)
+            else:
+                yield fine(f"loss {volume} {node}", f"volume {volume} has lost no further data")
 
     def images(self) -> Iterator[Finding]:
         hint = f"raise its `size` in the spec, and run {self.site.command('apply')}"

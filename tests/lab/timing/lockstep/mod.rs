@@ -1,5 +1,6 @@
 //! Tests two replicas in lockstep: no order of faults loses an acknowledged row.
 
+pub mod bad_sectors;
 pub mod checkpoints;
 pub mod cluster;
 pub mod double_faults;

@@ -6,8 +6,10 @@ import os
 import subprocess
 import sys
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 
+from .check import record_check, replay_log
 from .claim import Holder, abandoned, lock_disk
 from .create import adjust, create
 from .filesystem import mount_points, release_image
@@ -15,6 +17,7 @@ from .header import changed_header
 from .jobs import note_of, start_job
 from .move import move, remove_image, remove_plain_copy
 from .outline import update_outline
+from .reserve import reserve
 from .rpc import LinkError
 from .service import ServiceMount
 from .session import attached_image, hide_mounts, image_files, sharded_volume
@@ -71,14 +74,17 @@ def release(volume: str) -> None:
 
 
 def repair(volume: str, options: list[str]) -> int:
-    """Only a mount replays the log. If that fails, `xfs_repair` explains what else to do."""
+    """If the log cannot be replayed, `xfs_repair` explains what else to do."""
     places = Places.of_job(volume)
     with sharded_volume(places), attached_image(places):
         files = places.run / "files"
         files.mkdir(exist_ok=True)
-        if subprocess.call(["mount", "--no-canonicalize", "-t", "xfs", "-o", "nouuid", places.device, files]) == 0:
-            subprocess.check_call(["umount", "--no-canonicalize", files])
+        with suppress(ImageError):
+            replay_log(places, files)
         status = subprocess.call(["xfs_repair", *options, places.device])
+        # With `-n`, 1 means damage. Any other failure shows nothing about the file system.
+        if status == 0 or (status, options) == (1, ["-n"]):
+            record_check(places, has_passed=status == 0)
         release_image(places)
     return status
 
@@ -100,6 +106,8 @@ def job(volume: str, task: str, *arguments: str) -> None:
         if task == "create":
             create(volume, int(arguments[1]), is_live=arguments[0] == "live")
             adjust(volume, int(arguments[1]), list(arguments[2:]))
+        elif task == "reserve":
+            reserve(volume, arguments[0], int(arguments[1]))
         elif task == "adjust":
             adjust(volume, int(arguments[0]), list(arguments[1:]))
         elif task == "move":

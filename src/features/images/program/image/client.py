@@ -12,11 +12,16 @@ import signal
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
+from uuid import UUID
 
-from .system import LIBC, SHARD_BYTES, ImageError, Places, is_mounted, opened, run, within
+from .brick import ROOT, Brick, Name
+from .layout import DISK, FOLDER, SHARD_BYTES
+from .loop import writes_through
+from .record import add_guest, host_to_leave_out, without_host
+from .rpc import LinkError
+from .system import ImageError, Places, is_mounted, opened, run, within
 from .volfile import Translator
 
-PR_SET_IO_FLUSHER = 57
 # This awk program turns the volfile of a volume into that of its image. The lockstep daemon runs it too.
 # Beyond `shard-lru-limit`, GlusterFS syncs a shard in the background, and `fsync` does not wait for that.
 GRAPH_FILTER = rf"""
@@ -46,21 +51,12 @@ def brick_paths(volume: str) -> set[Path]:
     return {Path(line.split()[2]) for line in lines if " remote-subvolume " in line}
 
 
-def protect_clients() -> None:
-    """The kernel needs the client to free memory. So it must not make the client wait for that, or kill it.
-
-    Children inherit both settings. A container may allow neither.
-    """
-    LIBC.prctl(PR_SET_IO_FLUSHER, 1, 0, 0, 0)
-    with suppress(OSError):
-        Path("/proc/self/oom_score_adj").write_text("-900")
-
-
 def write_graph(places: Places) -> Path:
-    """It has the password of the bricks."""
-    graph = places.run / "client.vol"
+    """For a client that the lockstep daemon does not control. It has the password of the bricks."""
+    graph, text = places.run / "client.vol", run("awk", GRAPH_FILTER, volfile_of(places.volume))
+    host = host_to_leave_out(places.volume, text)
     graph.touch(0o600)
-    graph.write_text(run("awk", GRAPH_FILTER, volfile_of(places.volume)))
+    graph.write_text(without_host(text, host) if host else text)
     return graph
 
 
@@ -76,6 +72,25 @@ def brick_clients(places: Places) -> Iterator[tuple[Translator, bool]]:
     for folder in sorted((places.sharded / ".meta/graphs/active").glob(f"{places.volume}-client-*")):
         options = {option.name: option.read_text().strip() for option in (folder / "options").iterdir()}
         yield Translator(folder.name, options), "connected = 1" in (folder / "private").read_text()
+
+
+def connected_bricks(places: Places) -> list[Brick]:
+    return [Brick(client) for client, is_connected in brick_clients(places) if is_connected]
+
+
+def image_id(brick: Brick) -> UUID:
+    folder = brick.get(Name(ROOT, FOLDER.encode()))
+    return brick.get(Name(folder.id, os.path.basename(DISK).encode())).id
+
+
+def sync_first_shard(places: Places, disk: int) -> None:
+    """Makes the header and the size durable. An `fsync` would also visit each shard that was written since the last."""
+    if writes_through(places):
+        with suppress(LinkError, OSError):
+            for brick in connected_bricks(places):
+                brick.sync(image_id(brick))
+            return
+    os.fsync(disk)
 
 
 def clear_marks(places: Places) -> None:
@@ -94,19 +109,29 @@ def await_clean_marks(mount: Path) -> None:
         within(5, lambda: not re.search(r"-replicate-\d", (mount / ".meta/frames").read_text()))
 
 
+def mount_volume(places: Places, options: str) -> None:
+    run("mount", "-t", "glusterfs", "-o", options, write_graph(places), places.sharded)
+    # The lockstep daemon must wait for a client that has only one brick.
+    for client in clients_of(places.sharded) if len(connected_bricks(places)) == 1 else ():
+        with suppress(FileNotFoundError):
+            add_guest(places.volume, client)
+
+
 def unmount_volume(mount: Path) -> None:
     if not is_mounted(mount):
         return
     await_clean_marks(mount)
     run("umount", "--lazy", "--no-canonicalize", mount)
     # Without its client, a file system that the kernel still has can no longer write.
-    end_client(mount)
+    for client in clients_of(mount):
+        with suppress(ProcessLookupError):
+            os.kill(client, signal.SIGKILL)
 
 
-def end_client(mount: Path) -> None:
+def clients_of(mount: Path) -> Iterator[int]:
     """Any user can start a program with these arguments, so it must belong to root."""
     for folder in Path("/proc").glob("[0-9]*"):
         with suppress(OSError):
             is_client = (folder / "comm").read_bytes() == b"glusterfs\n" and folder.stat().st_uid == 0
             if is_client and (folder / "cmdline").read_bytes().endswith(b"\0%s\0" % bytes(mount)):
-                os.kill(int(folder.name), signal.SIGKILL)
+                yield int(folder.name)

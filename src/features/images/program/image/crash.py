@@ -5,52 +5,57 @@ from __future__ import annotations
 import errno
 import mmap
 import os
-import subprocess
 from collections.abc import Iterator
 from contextlib import suppress
-from struct import pack
 from uuid import UUID
 
-from .brick import GONE, ROOT, Brick, Op, decode
-from .client import brick_clients
-from .rpc import opaque
-from .system import SHARD_BYTES, SHARDS, ImageError, Places, RefusedError, run
+from .brick import GONE, ROOT, Brick
+from .claim import FOR_ALL_NODES
+from .client import brick_clients, connected_bricks
+from .layout import SHARD_BYTES, SHARDS
+from .system import ImageError, Places, run
+
+# The size of an image is a multiple of this.
+SETTLED_BYTES = 1 << 20
 
 
-def virtual_attribute(brick: Brick, file: UUID, key: bytes) -> bytes:
-    return decode(brick.call(Op.GETXATTR, file, pack(">I", 1) + opaque(key)))[key]
-
-
-def dirty_shards(brick: Brick) -> Iterator[int]:
-    index = brick.get(UUID(bytes=virtual_attribute(brick, ROOT, b"glusterfs.xattrop_dirty_gfid")))
+def dirty_shards(brick: Brick) -> Iterator[tuple[int, UUID]]:
+    index = brick.get(UUID(bytes=brick.virtual_attribute(ROOT, b"glusterfs.xattrop_dirty_gfid")))
     for text in [text for text in brick.names(index.id) if not text.startswith(b"dirty-")]:
         try:
             file = brick.get(UUID(text.decode()))
-            path = b"" if file.is_directory else virtual_attribute(brick, file.id, b"glusterfs.gfidtopath")
+            path = b"" if file.is_directory else brick.virtual_attribute(file.id, b"glusterfs.gfidtopath")
         except OSError as error:
             if error.errno not in GONE:
                 raise
         else:
             if path.startswith(f"/{SHARDS}/".encode()):
-                yield int(path.rstrip(b"\0").rpartition(b".")[2])
+                yield int(path.rstrip(b"\0").rpartition(b".")[2]), file.id
+
+
+def written_pieces(bricks: list[Brick], shard: UUID) -> Iterator[int]:
+    offset = 0
+    while offset < SHARD_BYTES and (offset := min(brick.next_data(shard, offset) for brick in bricks)) < SHARD_BYTES:
+        yield (offset := offset - offset % SETTLED_BYTES)
+        offset += SETTLED_BYTES
 
 
 def settle_replicas(places: Places, disk: int) -> None:
-    """Writes each shard again that the last holder was changing.
+    """Writes the data of each shard again that the last holder was changing.
 
     Its last writes can be on only some bricks. A later heal may choose either version, also after the file system has
     replayed its log from the other one. One of two replicas needs nothing, because lockstep copies only from it.
     """
-    clients = list(brick_clients(places))
-    connected = [Brick(client) for client, is_connected in clients if is_connected]
-    if (len(clients), len(connected)) == (2, 1):
+    connected = connected_bricks(places)
+    if (len(list(brick_clients(places))), len(connected)) == (2, 1):
         return
     # Direct I/O needs aligned memory.
-    with mmap.mmap(-1, SHARD_BYTES) as data:
-        for offset in sorted({number * SHARD_BYTES for brick in connected for number in dirty_shards(brick)}):
-            # A growth that was interrupted can leave shards beyond the end.
-            if os.preadv(disk, [data], offset) == SHARD_BYTES and os.pwrite(disk, data, offset) != SHARD_BYTES:
-                raise OSError(errno.EIO, os.strerror(errno.EIO))
+    with mmap.mmap(-1, SETTLED_BYTES) as data:
+        for number, shard in sorted({it for brick in connected for it in dirty_shards(brick)}):
+            for offset in [number * SHARD_BYTES + it for it in written_pieces(connected, shard)]:
+                # A growth that was interrupted can leave shards beyond the end.
+                if os.preadv(disk, [data], offset) == len(data) and os.pwrite(disk, data, offset) != len(data):
+                    raise OSError(errno.EIO, os.strerror(errno.EIO))
     os.fsync(disk)
 
 
@@ -65,19 +70,6 @@ def announce_failure(places: Places, token: str) -> None:
 
 
 def has_announced_failure(places: Places, claim: str) -> bool:
-    # With this variable of an agent, Pacemaker 2.1.5 answers only for the local node (ClusterLabs/pacemaker#3027).
-    query = ["env", "--unset=OCF_RESKEY_CRM_meta_on_node", *failure_attribute(places), "--query", "--all"]
     with suppress(ImageError):
-        return f'value="{claim.split(" ")[-1]}"' in run(*query)
+        return f'value="{claim.split(" ")[-1]}"' in run(*FOR_ALL_NODES, *failure_attribute(places), "--query", "--all")
     return False
-
-
-def check_file_system(places: Places) -> None:
-    """Its log must have been replayed. A repair can discard files, so that is left to a person."""
-    result = subprocess.run(["xfs_repair", "-n", places.device], capture_output=True, text=True, check=False)
-    (places.run / "check.log").write_text(result.stdout + result.stderr)
-    if result.returncode != 0:
-        raise RefusedError(
-            f"the file system in the image is damaged ({places.run}/check.log): disable the service, and run "
-            f"`/usr/local/lib/bricklayer/image repair {places.volume}`"
-        )

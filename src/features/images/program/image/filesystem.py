@@ -11,12 +11,13 @@ import signal
 from contextlib import suppress
 from pathlib import Path
 
-from .claim import Holder, abandoned, lock_disk, take_claim
+from .claim import Holder, abandoned, is_job_running, lock_disk, take_claim
 from .client import require_shards
-from .crash import check_file_system, has_announced_failure, settle_replicas
-from .header import changed_header
+from .crash import has_announced_failure, settle_replicas
+from .header import changed_header, read_header
+from .layout import FOLDER
 from .loop import attach, detach, is_in_use, settings_of
-from .system import FOLDER, BusyError, Places, mounts, run, within
+from .system import BusyError, Places, mounts, run, within
 
 # Pacemaker limits the wait of the service. A crashed node keeps its lock until the bricks notice the loss.
 LOCK_SECONDS = {Holder.SERVICE: 86400, Holder.JOB: 5, Holder.HAND: 0}
@@ -32,6 +33,7 @@ def take_image(places: Places, holder: Holder) -> int:
         # A job has lost its lock if all bricks have restarted.
         if holder is not Holder.JOB and settings_of(Places.of_job(places.volume)):
             raise BusyError(f"a job on this node has the image on volume {places.volume}")
+        within(LOCK_SECONDS[holder], lambda: not is_job_running(places, read_header(places).claim), pause=1)
         with changed_header(places) as header:
             leftover = header.claim
             take_claim(places, header, holder)
@@ -46,21 +48,13 @@ def take_image(places: Places, holder: Holder) -> int:
         os.close(disk)
 
 
-def mount_files(places: Places, files: Path, *, needs_check: bool, wsync: bool = False) -> None:
+def mount_files(places: Places, files: Path, *, wsync: bool = False) -> None:
     # The kernel may still have the file system from before a failed unmount.
     options = "nouuid,wsync" if wsync else "nouuid"
     # With this context, the service needs the same permissions as on a plain volume.
     if Path("/sys/fs/selinux/enforce").exists():
         options += ",context=system_u:object_r:fusefs_t:s0"
-    mount = ["mount", "--no-canonicalize", "-t", "xfs", "-o", options, str(places.device), str(files)]
-    if needs_check:
-        run(*mount)
-        run("umount", "--no-canonicalize", files)
-        within(5, lambda: not is_in_use(places))
-        check_file_system(places)
-        with changed_header(places) as header:
-            header.needs_check = False
-    run(*mount)
+    run("mount", "--no-canonicalize", "-t", "xfs", "-o", options, places.device, files)
 
 
 def mount_points(places: Places) -> list[str]:
@@ -119,7 +113,7 @@ def release_image(places: Places, *, has_failed: bool = False) -> None:
         if note.exists():
             with changed_header(places) as header:
                 header.needs_check |= has_failed
-                if header.claim == note.read_text():
+                if header.claim.partition(" ")[2] == note.read_text().partition(" ")[2]:
                     header.claim = "" if settings_of(places) and not has_failed else abandoned(header.claim)
     finally:
         detach(places)

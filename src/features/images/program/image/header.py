@@ -12,11 +12,11 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass, field
 
-from .system import DISK, ImageError, Places, RefusedError, locally_locked, opened
+from .client import sync_first_shard
+from .layout import DISK, HEADER_BYTES
+from .system import ImageError, Places, RefusedError, locally_locked, opened
 
 HEADER_FORMAT = 1
-# A disk writes one sector completely or not at all.
-HEADER_BYTES = 512
 PATTERNS_BYTES = 4096 - HEADER_BYTES
 
 
@@ -60,8 +60,9 @@ def write_header(places: Places, header: Header) -> None:
     lines = [(" ".join(values.pop("outline")), PATTERNS_BYTES), (json.dumps(values), HEADER_BYTES)]
     if any(len(text.encode()) >= length for text, length in lines):
         raise ImageError("the paths of the service are too long for the header of its image")
-    with opened(places.sharded / DISK, os.O_WRONLY | os.O_DSYNC) as disk:
+    with opened(places.sharded / DISK, os.O_WRONLY) as disk:
         os.pwrite(disk, b"".join(text.encode().ljust(length - 1) + b"\n" for text, length in reversed(lines)), 0)
+        sync_first_shard(places, disk)
 
 
 @contextmanager

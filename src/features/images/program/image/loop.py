@@ -10,7 +10,8 @@ from contextlib import suppress
 from pathlib import Path
 from struct import pack
 
-from .system import DISK, SHARD_BYTES, Places, opened, within
+from .layout import DISK, SHARD_BYTES
+from .system import Places, opened, within
 
 LOOP_CLR_FD, LOOP_SET_CAPACITY, LOOP_CONFIGURE, LOOP_CTL_ADD, LOOP_CTL_REMOVE = 0x4C01, 0x4C07, 0x4C0A, 0x4C80, 0x4C81
 LOOP_MAJOR, LOOP_CONFIG_BYTES, AUTOCLEAR, DIRECT_IO, BLOCK_BYTES = 7, 304, 4, 16, 4096
@@ -53,7 +54,7 @@ def settings_of(places: Places) -> Path | None:
     return None
 
 
-def tune(places: Places, *, writes_through: bool) -> None:
+def tune(places: Places, *, skips_flushes: bool) -> None:
     """If the bricks sync every write, a flush has nothing to do. Leaving it out saves a round trip for each commit."""
     folder = settings_of(places)
     assert folder
@@ -66,8 +67,13 @@ def tune(places: Places, *, writes_through: bool) -> None:
     (folder / "bdi/max_ratio").write_text(str(min(max(percent, 1), 50)))
     if (folder / "bdi/strict_limit").exists():
         (folder / "bdi/strict_limit").write_text("1")
-    if writes_through:
+    if skips_flushes:
         (folder / "queue/write_cache").write_text("write through")
+
+
+def writes_through(places: Places) -> bool:
+    folder = settings_of(places)
+    return bool(folder and (folder / "queue/write_cache").read_text().strip() == "write through")
 
 
 def follow_size(places: Places) -> None:

@@ -23,8 +23,9 @@ from .claim import lock_disk
 from .create import INTERNAL, user_files
 from .header import changed_header, read_header
 from .jobs import report
+from .layout import DISK, FOLDER, SHARDS
 from .session import image_files, plain_volume, sharded_volume
-from .system import DISK, FOLDER, SHARDS, ImageError, Places, RefusedError, sync_file_system
+from .system import ImageError, Places, RefusedError, sync_file_system
 
 # The passes while the service runs end with one that is this short.
 SHORT_PASS_SECONDS, MOST_PASSES = 5, 3
@@ -164,7 +165,10 @@ def remove_image(volume: str) -> None:
                         raise RefusedError(f"the image on volume {volume} has the files of the service")
                     header.state, header.equal_at = "new", ""
                 os.close(lock)
-        report(volume, "removing the image")
+        shards = list((plain / SHARDS).glob("*"))
+        for done, shard in enumerate(shards):
+            report(volume, "removing the image", done, len(shards))
+            shard.unlink()
         for folder in (SHARDS, FOLDER):
             with suppress(FileNotFoundError):
                 shutil.rmtree(plain / folder)

@@ -11,7 +11,8 @@ from contextlib import suppress
 from pathlib import Path
 
 from .header import read_header
-from .system import FOLDER, Places, locally_locked, opened
+from .layout import FOLDER
+from .system import Places, locally_locked, opened
 
 MOST_OUTLINE_BYTES = 1 << 16
 

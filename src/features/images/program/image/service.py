@@ -2,25 +2,26 @@
 
 from __future__ import annotations
 
-import fcntl
 import os
 import subprocess
 import sys
 from contextlib import suppress
 from pathlib import Path
 
+from .blanks import FS_SYNC_FL, flags_of
+from .check import check_before_use
 from .claim import Holder
-from .client import CLIENT_OPTIONS, GRAPH_FILTER, brick_paths, clear_marks, protect_clients, unmount_volume, write_graph
+from .client import CLIENT_OPTIONS, GRAPH_FILTER, brick_paths, clear_marks, mount_volume, unmount_volume
 from .crash import announce_failure
 from .errors import has_failed_in_the_end, has_failed_so_far
 from .filesystem import mount_files, mount_points, release_image, take_image, unmount_files
 from .header import changed_header, read_header
+from .layout import FOLDER, SHARDS
 from .loop import detach, settings_of, tune
 from .outline import update_outline
-from .system import FOLDER, SHARDS, ImageError, Places, RefusedError, is_mounted, opened, run
+from .system import ImageError, Places, RefusedError, is_mounted, opened, protect_clients
 
 NOT_RUNNING = 7
-FS_IOC_GETFLAGS, FS_SYNC_FL = 0x80086601, 0x8
 
 
 class ServiceMount:
@@ -51,7 +52,7 @@ class ServiceMount:
         self.places.sharded.mkdir(parents=True, exist_ok=True)
         protect_clients()
         if not self.in_lockstep:
-            run("mount", "-t", "glusterfs", "-o", self.options, write_graph(self.places), self.places.sharded)
+            mount_volume(self.places, self.options)
         elif status := self.lockstep("start"):
             return status
         header = read_header(self.places)
@@ -62,8 +63,10 @@ class ServiceMount:
         with changed_header(self.places) as header:
             header.state, header.equal_at = "live", ""
         # Without lockstep, only a flush syncs the marks that show which brick has missed a write.
-        tune(self.places, writes_through=self.in_lockstep and do_bricks_sync(self.places.volume))
-        mount_files(self.places, self.files, needs_check=header.needs_check, wsync=wsync)
+        tune(self.places, skips_flushes=self.in_lockstep and do_bricks_sync(self.places.volume))
+        if header.needs_check:
+            check_before_use(self.places, self.files, is_urgent=holder is Holder.SERVICE)
+        mount_files(self.places, self.files, wsync=wsync)
         return 0
 
     def monitor(self) -> int:
@@ -118,6 +121,6 @@ def do_bricks_sync(volume: str) -> bool:
     """`apply` sets this flag on all bricks, and `status` checks it. A node can check only its own."""
     for folder in (brick / name for brick in brick_paths(volume) for name in (SHARDS, FOLDER)):
         with suppress(FileNotFoundError), opened(folder) as descriptor:
-            if not int.from_bytes(fcntl.ioctl(descriptor, FS_IOC_GETFLAGS, bytes(4)), sys.byteorder) & FS_SYNC_FL:
+            if not flags_of(descriptor) & FS_SYNC_FL:
                 return False
     return True

@@ -9,12 +9,13 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from .claim import Holder
-from .client import CLIENT_OPTIONS, await_clean_marks, protect_clients, volfile_of, write_graph
+from .check import check_before_use
+from .claim import Holder, announced_job
+from .client import CLIENT_OPTIONS, await_clean_marks, volfile_of, write_graph
 from .filesystem import mount_files, mount_points, release_image, take_image
 from .header import read_header
 from .outline import update_outline
-from .system import LIBC, ImageError, Places, checked, is_mounted, run, sync_file_system, within
+from .system import LIBC, ImageError, Places, checked, is_mounted, protect_clients, run, sync_file_system, within
 
 CLONE_NEWNS, PR_SET_PDEATHSIG = 0x20000, 1
 
@@ -66,13 +67,14 @@ def plain_volume(places: Places) -> Iterator[Path]:
 @contextmanager
 def attached_image(places: Places) -> Iterator[None]:
     """No client may start from here on. If it were the last process with the file system, it would wait for itself."""
-    hide_mounts()
-    device = take_image(places, Holder.JOB)
-    try:
-        yield
-        os.fsync(device)
-    finally:
-        os.close(device)
+    with announced_job(places):
+        hide_mounts()
+        device = take_image(places, Holder.JOB)
+        try:
+            yield
+            os.fsync(device)
+        finally:
+            os.close(device)
 
 
 @contextmanager
@@ -87,7 +89,9 @@ def image_files(volume: str) -> Iterator[tuple[Places, Path]]:
     files = places.run / "files"
     with sharded_volume(places), attached_image(places):
         files.mkdir(exist_ok=True)
-        mount_files(places, files, needs_check=read_header(places).needs_check)
+        if read_header(places).needs_check:
+            check_before_use(places, files, is_urgent=False)
+        mount_files(places, files)
         has_failed = True
         try:
             yield places, files

@@ -9,16 +9,13 @@ import re
 import subprocess
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import NamedTuple
 
 LIBC = ctypes.CDLL(None, use_errno=True)
-# These are relative to the root of the volume.
-FOLDER, SHARDS = ".bricklayer-image", ".shard"
-DISK = f"{FOLDER}/disk"
-# A brick writes to a shard one request at a time, so larger ones slow a large write down. They also lengthen a resync.
-SHARD_BYTES = 16 << 20
+PR_SET_IO_FLUSHER = 57
+PROGRAM = "/usr/local/lib/bricklayer/image"
 
 
 class ImageError(Exception):
@@ -87,6 +84,16 @@ def run(*command: str | Path) -> str:
     return result.stdout
 
 
+def protect_clients() -> None:
+    """The kernel needs the client to free memory. So it must not make the client wait for that, or kill it.
+
+    Children inherit both settings. A container may allow neither.
+    """
+    LIBC.prctl(PR_SET_IO_FLUSHER, 1, 0, 0, 0)
+    with suppress(OSError):
+        Path("/proc/self/oom_score_adj").write_text("-900")
+
+
 def checked(result: int) -> None:
     if result < 0:
         raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
@@ -115,10 +122,10 @@ def sync_file_system(path: Path | str) -> None:
         checked(LIBC.syncfs(descriptor))
 
 
-def within(seconds: float, is_done: Callable[[], bool]) -> bool:
+def within(seconds: float, is_done: Callable[[], bool], pause: float = 0.02) -> bool:
     deadline = time.monotonic() + seconds
     while not is_done():
         if time.monotonic() > deadline:
             return False
-        time.sleep(0.02)
+        time.sleep(pause)
     return True

@@ -10,6 +10,7 @@ import errno
 import hashlib
 import os
 import stat
+import sys
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from enum import IntEnum
@@ -30,6 +31,7 @@ ANONYMOUS_DESCRIPTOR = -2
 # The types of values in a dictionary that have a fixed length.
 VALUE_LENGTHS = {2: 8, 3: 8, 4: 8, ID_TYPE: 16, 8: STATUS_LENGTH, 9: 36}
 SET_OWNER_AND_MODE, SET_TIMES = 0x07, 0x70
+SET_LOCK, SET_LOCK_AND_WAIT, WRITE_LOCK, UNLOCK = 1, 2, 1, 2
 
 
 class Op(IntEnum):
@@ -51,6 +53,7 @@ class Op(IntEnum):
     OPENDIR = 20
     LOOKUP = 27
     READDIR = 28
+    INODELK = 29
     ENTRYLK = 31
     XATTROP = 33
     RCHECKSUM = 37
@@ -58,6 +61,7 @@ class Op(IntEnum):
     READDIRP = 40
     RELEASEDIR = 42
     FALLOCATE = 44
+    SEEK = 48
 
 
 class Name(NamedTuple):
@@ -171,11 +175,12 @@ class Brick:
                     yield text
         self.call(Op.RELEASEDIR, directory, descriptor)
 
+    def virtual_attribute(self, file: UUID, key: bytes) -> bytes:
+        return decode(self.call(Op.GETXATTR, file, pack(">I", 1) + opaque(key)))[key]
+
     def path_of(self, directory: UUID) -> list[Name]:
-        key = b"glusterfs.ancestry.path"
-        path = decode(self.call(Op.GETXATTR, directory, pack(">I", 1) + opaque(key)))[key]
         names: list[Name] = []
-        for text in path.strip(b"/\0").split(b"/"):
+        for text in self.virtual_attribute(directory, b"glusterfs.ancestry.path").strip(b"/\0").split(b"/"):
             names.append(Name(self.get(names[-1]).id if names else ROOT, text))
         return names
 
@@ -223,8 +228,15 @@ class Brick:
         reply.take(8)
         return reply.opaque().startswith(hashlib.new(method, data).digest())
 
-    def read(self, file: UUID, offset: int, length: int) -> bytes:
-        reply = self.call(Op.READ, file, pack(">qQII", ANONYMOUS_DESCRIPTOR, offset, length, 0))
+    def next_data(self, file: UUID, offset: int) -> int:
+        """Where the first byte from this offset on is that may have been written."""
+        try:
+            return self.call(Op.SEEK, file, pack(">qQi", ANONYMOUS_DESCRIPTOR, offset, 0)).numbers(">Q")[0]
+        except OSError as error:
+            return sys.maxsize if error.errno == errno.ENXIO else offset
+
+    def read(self, file: UUID, offset: int, length: int, flags: int = 0) -> bytes:
+        reply = self.call(Op.READ, file, pack(">qQII", ANONYMOUS_DESCRIPTOR, offset, length, flags))
         (length,) = reply.numbers(f">{STATUS_LENGTH}xI")
         decode(reply)
         return reply.take(length)
@@ -276,3 +288,17 @@ class Brick:
             yield
         finally:
             self.call(Op.ENTRYLK, directory, pack(">I", 1) + all_names)
+
+    @contextmanager
+    def data_locked(self, file: UUID, domain: str) -> Iterator[None]:
+        """Keeps the clients from changing the contents of a file."""
+
+        def request(command: int, kind: int) -> None:
+            whole_file = pack(">IIQQI", kind, 0, 0, 0, 0) + opaque(b"")
+            self.call(Op.INODELK, file, pack(">II", command, kind) + whole_file + opaque(domain.encode()))
+
+        request(SET_LOCK_AND_WAIT, WRITE_LOCK)
+        try:
+            yield
+        finally:
+            request(SET_LOCK, UNLOCK)

@@ -69,7 +69,7 @@ class Checkpoint:
 
 
 def cost_of(entry: Entry, *, is_covered: bool) -> int:
-    return FILE_COST + (0 if is_covered else entry.size)
+    return FILE_COST + (0 if is_covered or entry.digest == listing.BLANK_SHARD else entry.size)
 
 
 def batches(entries: Iterable[Entry], *, is_covered: bool) -> Iterator[Batch]:
@@ -82,16 +82,19 @@ def batches(entries: Iterable[Entry], *, is_covered: bool) -> Iterator[Batch]:
     yield Batch(batch, is_covered)
 
 
-def compare(replica: Replica, resync: str, time: str, proof: str) -> None:
+def compare(replica: Replica, resync: str, time: str, proof: str, scope: str = "all") -> None:
+    """With the scope `others`, the indices show which shards of an image differ."""
+    marks.restore_blame(replica)
     if not (file := listing.find(replica, resync)):
         results.write("reason", "the other node has an earlier release, or no space to list its files")
         blame_all(replica)
         return
     checkpoint, progress = Checkpoint(replica, time, proof, listing.read(replica, file)), Progress("comparing")
+    unread = (listing.BLANK_SHARD, listing.USED_SHARD) if scope == "others" else (listing.BLANK_SHARD,)
     for batch in checkpoint.divide(listing.read(replica, file)):
         progress.total += sum(cost_of(entry, is_covered=batch.is_covered) for entry in batch.entries)
     doubtful = (
-        (batch, list(compare_entries(replica, batch, checkpoint, progress)))
+        (batch, list(compare_entries(replica, batch, checkpoint, unread, progress)))
         for batch in checkpoint.divide(listing.read(replica, file))
     )
     crew = Crew(replica, THREADS)
@@ -102,8 +105,10 @@ def compare(replica: Replica, resync: str, time: str, proof: str) -> None:
     checkpoint.complete()
 
 
-def compare_entries(replica: Replica, batch: Batch, checkpoint: Checkpoint, progress: Progress) -> Iterator[Entry]:
-    """Yields the files whose contents are left to compare."""
+def compare_entries(
+    replica: Replica, batch: Batch, checkpoint: Checkpoint, unread: tuple[bytes, ...], progress: Progress
+) -> Iterator[Entry]:
+    """Yields the files whose contents are left to compare. Those with a digest in `unread` need no comparison."""
     for stale in batch.entries:
         progress.advance(FILE_COST)
         if not (inode := replica.inode(stale.id)):
@@ -111,9 +116,12 @@ def compare_entries(replica: Replica, batch: Batch, checkpoint: Checkpoint, prog
             if replica.has_handle(stale.id):
                 marks.blame(replica, UUID(bytes=stale.id), marks.everything(stat.S_IFDIR))
             continue
-        own = listing.describe(inode)
-        if own.size != stale.size or (stat.S_ISDIR(inode.status.st_mode) and not own.matches(stale)):
-            marks.blame(replica, UUID(bytes=own.id), marks.everything(inode.status.st_mode))
+        own, is_shard = listing.describe(replica, inode), replica.is_shard(inode.status)
+        if own.size != stale.size or ((is_shard or stat.S_ISDIR(inode.status.st_mode)) and not own.matches(stale)):
+            marks.blame(replica, UUID(bytes=own.id), marks.all_of(replica, inode.status))
+            continue
+        if own.digest in unread:
+            progress.advance(cost_of(own, is_covered=batch.is_covered) - FILE_COST)
             continue
         if not own.matches(stale):
             marks.blame(replica, UUID(bytes=own.id), Counters(metadata=1))

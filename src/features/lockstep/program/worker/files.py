@@ -1,6 +1,6 @@
 """Heals the marked files that are no directories, before the pause.
 
-Their data could wait for GlusterFS's healer. But that is slow, and the pause would have to read all their marks.
+Their data could wait until after it. But that needs locks, and the pause would have to read all their marks.
 """
 
 import math
@@ -47,6 +47,9 @@ class FileHealer:
 
     def takes_data(self, mark: Mark) -> bool:
         if not self.copies_data or not mark.counters.data or not stat.S_ISREG(mark.status.st_mode):
+            return False
+        # The service can change all of an image again and again, so its data waits for `locked.py`.
+        if self.replica.is_shard(mark.status):
             return False
         is_in_use = any(marks.counters(mark.path, marks.DIRTY))
         return not is_in_use and (mark.status.st_size <= contents.BLOCK or self.backlog > FEW)

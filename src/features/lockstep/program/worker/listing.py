@@ -16,15 +16,17 @@ from typing import NamedTuple
 from uuid import uuid4
 
 from .brick import ROOT, File, Name
+from .contents import next_data
 from .metadata import is_shared
 from .replica import Inode, Replica, is_internal, read_attribute
 
 RECORD = Struct(">16s16sQd")
 RECORDS_PER_READ = 2048
-PREFIX = b"listing-2-"
+PREFIX = b"listing-3-"
 # With `features.ctime`, this attribute has the times. Otherwise, each brick takes them from its own clock.
 TIMES, MODIFIED = "trusted.glusterfs.mdata", slice(25, 41)
 MOST_SKEW_SECONDS = 1
+BLANK_SHARD, USED_SHARD = b"blank shard".ljust(16), b"used shard".ljust(16)
 
 
 class Entry(NamedTuple):
@@ -37,9 +39,19 @@ class Entry(NamedTuple):
         return self.digest == other.digest and abs(self.modified - other.modified) <= MOST_SKEW_SECONDS
 
 
-def describe(inode: Inode) -> Entry:
+def describe_shard(inode: Inode) -> Entry:
+    """Only its contents matter. The digest shows whether it has any, so no checkpoint can cover a new, empty copy."""
+    descriptor = os.open(inode.path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NOATIME)
+    is_blank = next_data(descriptor, 0) >= inode.status.st_size
+    os.close(descriptor)
+    return Entry(inode.id, BLANK_SHARD if is_blank else USED_SHARD, inode.status.st_size, 0)
+
+
+def describe(replica: Replica, inode: Inode) -> Entry:
     """A file that cannot be read gets a digest that matches no other."""
     status = inode.status
+    if replica.is_shard(status):
+        return describe_shard(inode)
     try:
         digest = digest_of(inode)
     except OSError:
@@ -80,7 +92,7 @@ def write(replica: Replica, resync: str, inodes: Iterable[Inode]) -> None:
         remove(replica)
         replica.own.make_file(draft, file)
         with open(replica.handle(file), "r+b") as output:
-            output.writelines(RECORD.pack(*describe(inode)) for inode in inodes if inode.id != file.bytes)
+            output.writelines(RECORD.pack(*describe(replica, it)) for it in inodes if it.id != file.bytes)
         replica.own.rename(draft, name_of(replica, resync))
     except OSError as error:
         if error.errno not in (errno.ENOSPC, errno.EDQUOT):

@@ -87,23 +87,41 @@ def blame(replica: Replica, file: UUID, counters: Counters) -> None:
     replica.own.add(file, blame_key(replica), counters)
 
 
+def unsettled(replica: Replica, key: str) -> Iterator[Mark]:
+    """A power cut can keep an entry and lose its counter. For a shard, no comparison would make up for that."""
+    marks = filter(None, (read(replica, file, key) for file in ids_in(index(replica, key))))
+    return (mark for mark in marks if any(mark.counters) or replica.is_shard(mark.status))
+
+
+def restore_blame(replica: Replica) -> None:
+    for mark in unsettled(replica, blame_key(replica)):
+        if not any(mark.counters):
+            blame(replica, mark.file, Counters(data=1))
+
+
+def all_of(replica: Replica, status: os.stat_result) -> Counters:
+    return Counters(data=1) if replica.is_shard(status) else everything(status.st_mode)
+
+
 def blame_dirty(replica: Replica) -> None:
     """A file is only dirty, and not blamed, until a second after its last write, or for good if its client fails."""
-    for mark in listed(replica, DIRTY):
-        blame(replica, mark.file, everything(mark.status.st_mode))
+    for mark in unsettled(replica, DIRTY):
+        blame(replica, mark.file, all_of(replica, mark.status))
 
 
 def clear_dirty(replica: Replica) -> None:
     """Only while no client changes the brick, because its counters would go below zero."""
-    for mark in listed(replica, DIRTY):
+    for mark in unsettled(replica, DIRTY):
         replica.own.add(mark.file, DIRTY, -mark.counters)
 
 
 def hand_over(replica: Replica, key: str) -> None:
     """Turns marks of a stale replica into blame by the current one, which may never have seen the failed change."""
-    for mark in listed(replica, key):
+    for mark in unsettled(replica, key):
         if mark.file != replica.parking:
-            replica.peer.add(mark.file, f"trusted.afr.{replica.config.own.name}", everything(mark.status.st_mode))
+            replica.peer.add(mark.file, f"trusted.afr.{replica.config.own.name}", all_of(replica, mark.status))
+        if replica.is_shard(mark.status) and replica.peer.find(mark.file):
+            replica.peer.sync(mark.file)
         replica.own.add(mark.file, key, -mark.counters)
 
 

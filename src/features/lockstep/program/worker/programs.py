@@ -17,9 +17,9 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
-PIDFD_GETFD = 438
+from .flush import LIBC, borrow
+
 AT_FDCWD, AT_STATX_FORCE_SYNC, STATX_BASIC_STATS, STATX_BYTES = -100, 0x2000, 0x7FF, 256
-LIBC = ctypes.CDLL(None, use_errno=True)
 
 
 def read_proc(path: str) -> bytes:
@@ -72,15 +72,6 @@ def reopen_mapped(path: bytes) -> None:
         if not failed or ctypes.get_errno() == errno.ENOENT:
             break
         time.sleep(0.1)
-
-
-def borrow(pid: int, descriptor: int) -> int:
-    process = os.pidfd_open(pid)
-    borrowed: int = LIBC.syscall(PIDFD_GETFD, process, descriptor, 0)
-    os.close(process)
-    if borrowed < 0:
-        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
-    return borrowed
 
 
 def has_answered(descriptor: int) -> bool:

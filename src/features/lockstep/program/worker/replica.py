@@ -11,10 +11,13 @@ import os
 import stat
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, suppress
+from functools import cache
 from typing import NamedTuple
 from uuid import UUID
 
 from .brick import ROOT, Brick, Name
+from .flush import flush
+from .layout import FOLDER, SHARDS, handle_in
 from .results import Progress
 from .volfile import ReplicaSet, is_on
 
@@ -52,6 +55,15 @@ def ids_in(folder: str) -> Iterator[UUID]:
         yield from (UUID(entry.name) for entry in entries if len(entry.name) == ID_LENGTH)
 
 
+@cache
+def shard_inodes(root: str) -> frozenset[int]:
+    """A shard that is added later counts as an ordinary file, which only takes longer."""
+    with suppress(FileNotFoundError), os.scandir(f"{root}/{SHARDS}") as shards:
+        if os.path.isdir(f"{root}/{FOLDER}"):
+            return frozenset(it.inode() for it in shards)
+    return frozenset()
+
+
 class Replica:
     def __init__(self, config: ReplicaSet) -> None:
         self.config = config
@@ -65,9 +77,10 @@ class Replica:
         self.parking_name = Name(ROOT, PARKING_PREFIX + f"-{volume}".encode())
 
     def handle(self, file: UUID | bytes) -> str:
-        text = file.hex() if isinstance(file, bytes) else file.hex
-        name = f"{text[:8]}-{text[8:12]}-{text[12:16]}-{text[16:20]}-{text[20:]}"
-        return f"{self.root}/.glusterfs/{text[:2]}/{text[2:4]}/{name}"
+        return handle_in(self.root, file)
+
+    def is_shard(self, status: os.stat_result) -> bool:
+        return status.st_ino in shard_inodes(self.root)
 
     def has_handle(self, file: bytes) -> bool:
         return os.path.lexists(self.handle(file))
@@ -107,9 +120,15 @@ class Replica:
         usage = os.statvfs(self.root)
         return usage.f_files - usage.f_ffree
 
+    def sync(self) -> None:
+        flush(self.root, *os.environ["BRICK_PIDS"].split())
+
     def make_parking(self, brick: Brick) -> None:
         if not brick.find(self.parking_name):
             brick.make_directory(self.parking_name, self.parking)
 
     def locked(self, directory: UUID) -> AbstractContextManager[None]:
         return self.own.locked(directory, self.config.replicate.name)
+
+    def data_locked(self, file: UUID) -> AbstractContextManager[None]:
+        return self.own.data_locked(file, self.config.replicate.name)

@@ -28,6 +28,12 @@ def report_problem(message: str) -> None:
         print(message, file=sys.stderr)
 
 
+def record_loss(place: str) -> None:
+    """The daemon stores it."""
+    write("loss", place)
+    print(f"no current replica has {place}, so older data takes its place", file=sys.stderr)
+
+
 class Progress:
     """A total of 0 is unknown."""
 

@@ -8,8 +8,8 @@ from uuid import UUID
 from . import handles, listing, marks, tree
 from .replica import GROUPS, Inode, Replica, read_attribute
 from .results import Progress
+from .sectors import CAPABILITIES
 
-CAPABILITIES = "security.capability"
 # Two changes within one tick of the kernel can get the same ctime.
 LONGEST_TICK_SECONDS = 0.02
 

@@ -1,13 +1,13 @@
 """tasks VOLFILE HOST TASK[,ARGUMENT]...: runs each task on the bricks of a host."""
 
-import ctypes
+import errno
 import os
 import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
 
-from . import comparison, drain, follower, listing, marks, results, scans, space
+from . import comparison, drain, follower, gaps, listing, locked, marks, repair, results, scans, space
 from .healer import Healer
 from .race import SHORT_PASS_SECONDS, Race
 from .replica import Replica
@@ -16,13 +16,8 @@ from .volfile import replica_sets
 
 # Fewer failed passes in a row are normal while the service changes names.
 MOST_FAILED_PASSES = 5
-
-
-def sync(replica: Replica) -> None:
-    if ctypes.CDLL(None, use_errno=True).syncfs(os.open(replica.root, os.O_RDONLY)) != 0:
-        # The kernel reports a lost write only once.
-        Path("unsynced").touch()
-        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()), replica.root)
+# With the name of a file, these errors come from this node's disk.
+DAMAGE = (errno.EIO, errno.EBADMSG, errno.EUCLEAN)
 
 
 FOR_EACH_BRICK: dict[str, Callable[..., None]] = {
@@ -35,7 +30,10 @@ FOR_EACH_BRICK: dict[str, Callable[..., None]] = {
     "clear-dirty": marks.clear_dirty,
     "remove-listing": listing.remove,
     "trim": space.trim,
-    "sync": sync,
+    "sync": Replica.sync,
+    "inspect": gaps.inspect,
+    "add-blanks": gaps.add_as_blanks,
+    "require-shards": gaps.require_none,
 }
 
 
@@ -63,6 +61,16 @@ def heal(replicas: list[Replica], what: str) -> None:
         time.sleep(0.02 if busy and failed_passes <= MOST_FAILED_PASSES else 0.5)
 
 
+def heal_data(replicas: list[Replica], *command: str) -> None:
+    """Heals the data that is left, and then becomes GlusterFS's healer for any later mark."""
+    for replica in replicas:
+        locked.heal(replica)
+    if os.fork() == 0:
+        follower.follow(replicas, str(os.getppid()))
+        os._exit(0)
+    os.execvp(command[0], command)
+
+
 def find_leftovers(replicas: list[Replica]) -> None:
     if any(map(marks.has_leftovers, replicas)):
         Path("suspect").touch()
@@ -70,7 +78,8 @@ def find_leftovers(replicas: list[Replica]) -> None:
 
 FOR_ALL_BRICKS: dict[str, Callable[..., None]] = {
     "heal": heal,
-    "follow": follower.follow,
+    "heal-data": heal_data,
+    "repair": repair.repair,
     "find-leftovers": find_leftovers,
 }
 
@@ -85,6 +94,8 @@ def main(volfile: str, host: str, *tasks: str) -> None:
                 for replica in replicas:
                     FOR_EACH_BRICK[task](replica, *arguments)
     except (LinkError, OSError) as error:
+        if isinstance(error, OSError) and error.errno in DAMAGE and error.filename:
+            Path("defects/other").touch()
         results.report_problem(str(error))
         # The daemon starts the task again at once.
         time.sleep(1)

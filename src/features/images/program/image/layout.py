@@ -1,0 +1,1 @@
+../../../lockstep/program/worker/layout.py

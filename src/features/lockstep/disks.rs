@@ -1,0 +1,86 @@
+//! What `status` says about the disk below a replica.
+
+use super::program::{DiskEvent, DiskHealth, SCRIPT_FILE};
+use crate::model::{NodeName, VolumeName};
+
+pub(super) struct DiskReport<'a> {
+    pub(super) volume: &'a VolumeName,
+    pub(super) node: &'a NodeName,
+    pub(super) health: &'a DiskHealth,
+}
+
+impl DiskReport<'_> {
+    /// What has happened, and the hint.
+    fn error(&self) -> (String, String) {
+        let node = self.node;
+        match self.health.last_error.as_ref().and_then(|it| Some((it.text.split_once(' ')?, time(it)))) {
+            Some(((disks, what), at)) => {
+                let first = disks.split(',').next().unwrap_or(disks);
+                let hint = format!("check it with `dmesg` and `smartctl -a {first}` on {node}");
+                (format!("disk {disks} on {node} {what} at {at}"), hint)
+            }
+            None => (format!("the disk of {node} has had an error"), format!("check it with `dmesg` on {node}")),
+        }
+    }
+
+    /// Why the volume is degraded.
+    pub(super) fn problem(&self) -> Option<String> {
+        let Self { volume, node, health } = self;
+        let defect = health.defects.iter().max_by_key(|it| (it.obstacle.is_some(), it.is_gap))?;
+        let (error, hint) = self.error();
+        Some(match &defect.obstacle {
+            None => format!("{error}, and volume {volume} is not repaired yet: {hint}"),
+            Some(why) if defect.is_gap => format!(
+                "{error}, and {why}; to go on without their data, run `{SCRIPT_FILE} recover {volume}` on {node}"
+            ),
+            Some(why) => format!("{error}, and {why}: {hint}, and replace it"),
+        })
+    }
+
+    pub(super) fn notices(&self) -> impl Iterator<Item = String> {
+        let Self { volume, node, health } = self;
+        let repaired = health.last_error.as_ref().filter(|it| it.is_recent && health.defects.is_empty()).map(|_| {
+            let (error, hint) = self.error();
+            format!("{error}; volume {volume} has no known defect there now, but {hint}")
+        });
+        let loss = health.last_loss.as_ref().filter(|it| it.is_recent).map(|loss| {
+            format!(
+                "{} in volume {volume} may be outdated, because {node} lost that data at {} and had the only current \
+                 replica: check the files of the service, or restore a backup",
+                loss.text,
+                time(loss)
+            )
+        });
+        repaired.into_iter().chain(loss)
+    }
+}
+
+fn time(event: &DiskEvent) -> String {
+    event.at.strftime("%F %T UTC").to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::program::vitals;
+    use super::*;
+    use crate::model::Output;
+
+    fn reported(lines: &str) -> (Option<String>, Vec<String>) {
+        let output = Output { stdout: format!("false\t-\n{lines}"), ..Output::default() };
+        let health = &(vitals("data").read)(&output).unwrap().disk;
+        let report =
+            DiskReport { volume: &VolumeName::new("data").unwrap(), node: &NodeName::new("n1").unwrap(), health };
+        (report.problem(), report.notices().collect())
+    }
+
+    #[test]
+    fn a_defect_degrades_the_volume_and_a_repaired_one_is_a_notice_for_a_month() {
+        let error = "disk\t86400 5 /dev/sdb has refused a write\n";
+        let (problem, notices) = reported(&format!("{error}defect\tread \ndefect\twrite a sector takes no write\n"));
+        let expected = "disk /dev/sdb on n1 has refused a write at 1970-01-02 00:00:00 UTC, and a sector takes no write: \
+                        check it with `dmesg` and `smartctl -a /dev/sdb` on n1, and replace it";
+        assert_eq!((problem.as_deref(), notices.len()), (Some(expected), 0));
+        assert!(matches!(reported(error), (None, notices) if notices[0].starts_with("disk /dev/sdb on n1")));
+        assert_eq!(reported(&error.replace(" 5 ", " 2600000 ")), (None, Vec::new()));
+    }
+}

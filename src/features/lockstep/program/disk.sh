@@ -1,0 +1,219 @@
+# Notices the I/O errors of this node's disk, and has the worker repair them.
+#
+# GlusterFS tells nobody but its log: a read is served by the other brick, and a write that fails on one brick can leave
+# no mark. So each round reads what the bricks have logged. The folder `defects` has a file for each repair that is due,
+# with a `~` at its end once the worker has tried it:
+#
+#   read.ID, write.ID   the disk has failed to read or write the file with this id
+#   other               it has failed elsewhere, or has lost a write to an unknown file
+#   other.ID            it cannot read the header of the image, without which no resync can end
+#   gaps                the image lacks shards
+#   dead                blocks that take no write have been set aside
+# shellcheck disable=SC2034,SC2154
+
+brick_logs=/var/log/glusterfs/bricks
+repairer='' repair_at=0 repair_pause=0 repairing_for='' repaired_as='' strikes=0 struck_at=0 held_until=0
+
+has_defect() {
+  for file in "$volatile/defects/$1"*; do [ ! -e "$file" ] || return 0; done
+  return 1
+}
+
+# print_log_news BEFORE NOW: takes two lists of the logs, with their inodes and sizes. So a rotation hides no line.
+print_log_news() {
+  echo "$2" | while read -r inode size file; do
+    seen=$(echo "$1" | awk -v inode="$inode" -v size="$size" '$1 == inode && $2 <= size { print $2 }')
+    [ "$seen" = "$size" ] || tail -c "+$((${seen:-0} + 1))" -- "$file"
+  done
+}
+
+# Direct I/O reports a bad sector as ENODATA (61), ENOLINK (67), EILSEQ (84), ETIMEDOUT (110) or EREMOTEIO (121). XFS
+# reports damage as EBADMSG (74) or EUCLEAN (117).
+print_defects() {
+  awk -v volume="$volume" '
+    $4 != "E" || !match($0, /[{]errno=[0-9]+[}][^=]*=[^=]*$/) { next }
+    { errno = substr($0, RSTART + 7) + 0; is_io = errno ~ /^(5|74|117)$/ }
+    $0 !~ "[{]error-xlator[=: ]+" volume "-posix[}]" { next }
+    !match($0, /-server: (READV?|RCHECKSUM|WRITEV?|FSYNC|sync|fsync) [^}]*[}][^}]*[}], [{]uuid_utoa=[-0-9a-f]+/) {
+      if (is_io) print "other"
+      next
+    }
+    { kind = substr($0, RSTART + 9, 1) == "R" ? "read" : "write"; id = substr($0, RSTART + RLENGTH - 36, 36) }
+    is_io || errno ~ /^(61|67|84|110|121)$/ { print kind "." id }
+    errno == 28 && kind == "write" { print "../refused" }' | sort -u
+}
+
+read_logs() {
+  : >"$volatile/logs.time"
+  logs=$(stat -c '%i %s %n' -- "$brick_logs"/*.log "$brick_logs"/*.log.1 2>/dev/null)
+  if [ "$logs" = "${known_logs-}" ]; then return; fi
+  if known_logs=$(cat -- "$volatile/logs" 2>/dev/null); then
+    for defect in $(print_log_news "$known_logs" "$logs" | print_defects); do : >"$volatile/defects/$defect"; done
+  fi
+  put logs "$logs" && known_logs=$logs
+}
+
+has_log_news() {
+  # shellcheck disable=SC3013 # every shell has it
+  for file in "$brick_logs"/*.log; do [ ! "$file" -nt "$volatile/logs.time" ] || return 0; done
+  return 1
+}
+
+# reserve_logs: a brick must be able to log an error on a full root disk too.
+reserve_logs() {
+  for path in $bricks; do
+    file=$brick_logs/$(printf %s "${path#/}" | tr / -).log
+    size=$(stat -c %s -- "$file") && fallocate --keep-size --offset "$size" --length 4MiB -- "$file"
+  done 2>/dev/null
+}
+
+# print_disks: asks no file system, because it may have shut down.
+print_disks() {
+  for path in $bricks; do
+    awk -v path="$path/" 'index(path, $2 == "/" ? $2 : $2 "/") == 1 && length($2) >= length(best) { best = $2; disk = $1 }
+      END { print disk }' /proc/mounts
+  done | sort -u | paste -sd ,
+}
+
+# note_error TEXT: stores the last error for `status` and the notifier, at most once a minute.
+note_error() {
+  if [ "$1" = "${noted_error-}" ] && [ "$now_ms" -lt "$note_at" ]; then return; fi
+  noted_error=$1 note_at=$((now_ms + 60000))
+  echo "disk $(print_disks) $1"
+  store "$stored/disk" "$(date +%s) $(print_disks) $1"
+}
+
+# note_broken_disk BRICK: a file system that has shut down answers with an error, unlike one that is not mounted.
+note_broken_disk() {
+  case $(ls -- "$1/.glusterfs/indices/xattrop" 2>&1 >/dev/null) in
+    *'Input/output error' | *'Structure needs cleaning')
+      has_defect other || note_error 'has failed'
+      : >"$volatile/defects/other"
+      ;;
+  esac
+}
+
+# take_write_error TEXT: the service can get an error from each return of a disk that keeps failing. So from its third
+# time in two hours on, the disk waits ever longer for its repair.
+take_write_error() {
+  note_error "$1"
+  doubt_disk
+  if [ "$((now_ms - struck_at))" -gt 7200000 ]; then strikes=0; fi
+  if ! $was_failing; then strikes=$((strikes + 1)) struck_at=$now_ms; fi
+  if [ "$strikes" -gt 2 ]; then held_until=$((struck_at + (2000 << (strikes > 11 ? 11 : strikes)))); fi
+  was_failing=true
+}
+
+# take_defects: reacts to each new defect. The worker leaves it alone until its file has a line.
+take_defects() {
+  for file in "$volatile"/defects/*[!~]; do
+    if [ ! -e "$file" ] || [ -s "$file" ]; then continue; fi
+    repair_at=0 repair_pause=0
+    case ${file##*/} in
+      read.*) note_error 'could not read a sector' ;;
+      write.*) take_write_error 'has refused a write' ;;
+      other*) take_write_error 'has had an I/O error' ;;
+      gaps) note_error 'has lost shards of the image'; doubt_disk ;;
+    esac
+    echo taken >"$file"
+  done
+}
+
+# read_disk: lowers the fact `brick`. An image with a gap must not be read or copied, but a resync may fill the gap.
+read_disk() {
+  read_logs
+  if [ -e "$volatile/doubt" ]; then doubt_disk && rm -f -- "$volatile/doubt"; fi
+  # GlusterFS can also have left no mark if one brick had no space for a write.
+  if [ -e "$volatile/refused" ] && forget_indexed && [ "$brick" = up ]; then
+    unclean=true blamed_run=- has_lost_disk=true && save_state && rm -f -- "$volatile/refused"
+  fi
+  take_defects
+  was_failing=false
+  if has_defect write || has_defect other; then was_failing=true; fi
+  if [ -e "$volatile/uninspected" ] || { has_defect gaps && counts_as_current; }; then
+    brick=down
+  elif $was_failing && [ "$brick" != down ]; then
+    brick=failing
+  fi
+}
+
+# begin_boot: anything can have happened to the bricks while this node was off.
+begin_boot() { [ -e "$volatile/state" ] || { mkdir -p -- "$volatile" && : >"$volatile/uninspected"; }; }
+
+counts_as_current() { [ "$holder" = both ] || [ "$holder" = "$replica" ]; }
+
+# inspect DEPTH: only an image needs it.
+inspect() {
+  : >"$volatile/inspected"
+  for path in $bricks; do
+    if [ -d "$path/.shard" ] || [ -d "$path/.glusterfs/bricklayer-dead" ] || [ -d "$path/.bricklayer-image" ]; then
+      exec_tasks "inspect,$1" &
+      repairer=$! repairing_for=$1
+      return
+    fi
+  done
+  rm -f -- "$volatile/uninspected"
+}
+
+have_shards_changed() {
+  for path in $bricks; do
+    # shellcheck disable=SC3013 # every shell has it
+    [ -e "$volatile/inspected" ] && [ ! "$path/.shard" -nt "$volatile/inspected" ] || return 0
+  done
+  return 1
+}
+
+# keep_repairs: runs one inspection or repair at a time, beside the job of an action.
+keep_repairs() {
+  if [ -n "$repairer" ]; then
+    has_ended "$repairer" || return
+    if wait "$repairer" && [ "$repairing_for" = thorough ]; then rm -f -- "$volatile/uninspected"; fi
+    repairer='' woken=true
+    return
+  fi
+  other=away role=stale
+  if [ "$peer" = off ]; then other=off; elif agree && [ "$current" != none ]; then other=current; fi
+  if [ "$other-$current" = current-me ]; then if $peer_unclean; then other=unclean; else other=stale; fi; fi
+  if counts_as_current; then role=current; fi
+  if [ "$other,$role" != "$repaired_as" ]; then repair_at=0 repair_pause=0 repaired_as=$other,$role; fi
+  if [ "$current" = me ]; then held_until=0; fi
+  if ! $has_disks; then
+    return
+  elif [ -e "$volatile/uninspected" ]; then
+    inspect thorough
+  elif has_defect '' && [ -n "$brick_pids" ] && [ "$((now_ms >= repair_at && now_ms >= held_until))" = 1 ]; then
+    exec_tasks "repair,$other,$role" &
+    repairer=$! repairing_for=repair repair_pause=$((repair_pause > 1800000 ? repair_pause : repair_pause * 2 + 3000))
+    repair_at=$((now_ms + repair_pause))
+  elif counts_as_current && have_shards_changed; then
+    inspect quick
+  fi
+}
+
+# stop_repairer: a repair relies on the record under which it has begun.
+stop_repairer() {
+  if [ -z "$repairer" ] || [ "$repairing_for" != repair ]; then return; fi
+  kill -s TERM "$repairer" 2>/dev/null && ! within 1 has_ended "$repairer" && kill -s KILL "$repairer"
+  repair_at=0
+}
+
+# keep_indexed: the fact `indexed` needs an image whose shards are synced with each write, on bricks with `dirsync`. A
+# brick adds a shard to its index before it writes to it, and `dirsync` puts that entry on the disk at once.
+keep_indexed() {
+  for path in $bricks; do
+    [ -d "$path/.bricklayer-image" ] || { forget_indexed; return; }
+    case $(lsattr -d -- "$path/.bricklayer-image" | cut -d ' ' -f 1)/$(findmnt -fno FS-OPTIONS -T "$path") in
+      *S*/*dirsync*) ;;
+      *) forget_indexed && return ;;
+    esac
+  done 2>/dev/null
+  if $checkpoints && ! $indexed; then store "$stored/indexed" "$replica"; fi
+}
+
+forget_indexed() { [ ! -e "$stored/indexed" ] || { rm -f -- "$stored/indexed" && sync_stored; }; }
+
+# note_watch: an earlier release has not read the logs. `status` asks for a comparison if that one has used the volume.
+note_watch() {
+  if [ -e "$stored/watched" ]; then return; fi
+  if [ -e "$stored/record" ]; then store "$stored/watched" "$(date +%s)"; else store "$stored/watched" 0; fi
+}

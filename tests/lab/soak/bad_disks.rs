@@ -1,0 +1,196 @@
+//! Tests disks that fail in single sectors or lose files, below an image and below a plain volume.
+
+use std::thread::sleep;
+
+use crate::lab::harness::wait_for;
+use crate::lab::timing::failover::{NODES, SERVICE, STEADY_TIME};
+use crate::lab::timing::lockstep::bad_sectors::{Target, await_status, deploy_on_faulty_disks, survive_dead_sector};
+use crate::lab::timing::lockstep::cluster::Cluster;
+use crate::lab::timing::lockstep::faults::Fault;
+use crate::lab::timing::lockstep::with_image::{IMAGE_SPEC, PROGRAM, deploy_with_image};
+
+fn service(cluster: &Cluster, action: &str) {
+    cluster.lab.bricklayer(&["service", action, SERVICE, &cluster.spec]).exits(0);
+}
+
+#[track_caller]
+fn await_remapping(cluster: &Cluster) {
+    let is_mended = |node: &&str| cluster.lab.run(&["sectors", node, "list"]).stdout.is_empty();
+    wait_for("all bad sectors are rewritten", || NODES.iter().all(is_mended));
+}
+
+fn dead_sector(spec: &str) {
+    let cluster = deploy_on_faulty_disks(spec);
+    let (active, _) = cluster.active_and_standby();
+    survive_dead_sector(&cluster, active);
+    cluster.lab.run(&["sectors", active, "mend"]).exits(0);
+    await_status(&cluster, 0, &format!("disk /dev/vdb on {active}"));
+    cluster.wait_until_resynced();
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_dead_sector_of_the_active_node_only_restarts_the_service_in_an_image() {
+    dead_sector(IMAGE_SPEC);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_dead_sector_of_the_active_node_only_restarts_the_service_on_a_plain_volume() {
+    dead_sector(Cluster::SPEC);
+}
+
+/// Other writes to the same file overlap the one that fails, so GlusterFS clears its mark.
+fn refused_write(spec: &str) {
+    let cluster = deploy_on_faulty_disks(spec);
+    let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
+    let target = Target::create(&cluster);
+    let other = "dd if=/dev/zero of=/gldata00/target bs=4k count=1 seek=$n oflag=direct conv=notrunc";
+    lab.sh(active, &format!("for n in 1 2; do systemd-run -E n=$n timeout 4 sh -c 'while :; do {other}; done'; done"));
+    assert!(target.damage(standby, "unwritable-once", 0) && !target.overwrite(active, 0));
+    sleep(STEADY_TIME);
+    await_status(&cluster, 0, &format!("disk /dev/vdb on {standby}"));
+    for node in NODES {
+        lab.sh(node, &format!("dd if={} iflag=nocache count=0", target.path));
+    }
+    cluster.wait_until_resynced();
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn the_replicas_of_an_image_are_equal_when_status_is_healthy_after_a_refused_write() {
+    refused_write(IMAGE_SPEC);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn the_replicas_of_a_plain_volume_are_equal_when_status_is_healthy_after_a_refused_write() {
+    refused_write(Cluster::SPEC);
+}
+
+fn unreadable_sectors(spec: &str) {
+    let cluster = deploy_on_faulty_disks(spec);
+    let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
+    let (target, client) = (Target::create(&cluster), cluster.start_client());
+    assert!(target.damage(active, "unreadable", 3) && target.is_intact(active));
+    await_remapping(&cluster);
+    await_status(&cluster, 0, &format!("disk /dev/vdb on {active} could not read a sector"));
+
+    // Only a comparison reads the disk of the standby.
+    assert!(target.damage(active, "unreadable", 0) && target.damage(standby, "unreadable", 1));
+    lab.bricklayer(&["volume", "verify", "data00", &cluster.spec]).exits(0).prints("could not read some blocks");
+    await_remapping(&cluster);
+
+    Fault::BrickDies.cause(lab, standby);
+    cluster.wait_for_record(active, active);
+    let rewrite = "dd if=/gldata00/target of=/gldata00/target bs=4k count=1 oflag=direct conv=notrunc,fsync";
+    lab.sh(active, rewrite);
+    assert!(target.damage(active, "unreadable", 1) && target.damage(standby, "unreadable", 2));
+    Fault::BrickDies.repair(lab, standby);
+    cluster.wait_until_current();
+    await_status(&cluster, 0, "may be outdated");
+    assert!(target.is_intact(active));
+    cluster.assert_undisturbed(client);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn unreadable_sectors_of_an_image_come_from_the_other_replica_also_during_a_resync() {
+    unreadable_sectors(IMAGE_SPEC);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn unreadable_sectors_of_a_plain_volume_come_from_the_other_replica_also_during_a_resync() {
+    unreadable_sectors(Cluster::SPEC);
+}
+
+fn lose(cluster: &Cluster, node: &str, path: &str) {
+    cluster.lab.sh(node, &format!("find /glvol00/brick -samefile {path} | xargs rm && sync -f /glvol00"));
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_lost_shard_comes_back_from_the_other_brick_even_if_that_is_stale() {
+    let cluster = deploy_with_image(&[]);
+    let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
+    lab.sh(active, "yes MARK | head -c 64M >/gldata00/f && sync /gldata00/f");
+    let digest = lab.sh(active, "cksum /gldata00/f");
+    let shards = lab.sh(active, "grep -c MARK /glvol00/brick/.shard/* | sed -n 's/:3355443$//p'");
+    let [first, second, ..] = shards.lines().collect::<Vec<_>>()[..] else { panic!("{shards}") };
+    let reboot_without = |shard| {
+        service(&cluster, "disable");
+        lab.sh(active, "systemctl kill --signal=STOP bricklayer-lockstep-data00");
+        lose(&cluster, active, shard);
+        Fault::Blackout.cause(lab, active);
+        lab.boot_all();
+        cluster.wait_until_resynced();
+        service(&cluster, "enable");
+        assert_eq!(lab.sh(cluster.active_and_standby().0, "cksum /gldata00/f"), digest);
+        await_status(&cluster, 0, &format!("on {active} has lost shards"));
+    };
+    reboot_without(first);
+    Fault::BrickDies.cause(lab, standby);
+    cluster.wait_for_record(active, active);
+    reboot_without(second);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn the_service_waits_for_a_job_that_has_lost_its_lock() {
+    let cluster = deploy_with_image(&[]);
+    let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
+    service(&cluster, "disable");
+    lab.sh(standby, &format!("systemd-run --unit=job {PROGRAM} run data00 sh -c 'touch /run/runs; sleep 600'"));
+    lab.wait_until(standby, "test -e /run/runs");
+    Fault::BrickDies.cause(lab, standby);
+    cluster.wait_for_record(active, active);
+    lab.bricklayer(&["service", "enable", SERVICE, "--timeout", "20s", &cluster.spec]);
+    lab.sh(active, "! mountpoint /gldata00");
+    lab.sh(standby, "systemctl stop job");
+    lab.wait_until(active, "mountpoint /gldata00");
+    Fault::BrickDies.repair(lab, standby);
+    cluster.assert_intact(cluster.start_client());
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn the_manual_commands_work_on_the_last_node_and_obey_the_record() {
+    let cluster = deploy_with_image(&[]);
+    let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
+    service(&cluster, "disable");
+    lab.run(&["hypervisor", "only-off"]).exits(0);
+    Fault::PowerCut.cause(lab, standby);
+    lab.wait_until_fenced(active, standby);
+    for command in ["check data00", "repair data00", "release data00", "mount data00 /mnt"] {
+        lab.sh(active, &format!("{PROGRAM} {command}"));
+    }
+    lab.sh(active, "echo alone >/mnt/note");
+
+    // The manual mount cannot reach the other brick, so no resync may end.
+    lab.boot_all();
+    cluster.wait_until(active, "grep -q ' named ' /run/bricklayer/lockstep-data00/state");
+    sleep(STEADY_TIME);
+    assert_eq!(lab.current_replica(standby, "data00"), active);
+    lab.try_sh(standby, &format!("{PROGRAM} check data00")).exits(3).prints("has the only current replica");
+    lab.sh(active, &format!("{PROGRAM} unmount data00"));
+    cluster.wait_until_resynced();
+    lab.sh(standby, &format!("{PROGRAM} run data00 sh -c 'grep alone $BRICKLAYER_IMAGE/note'"));
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_long_check_does_not_keep_the_service_down_and_a_passed_one_ends_the_warning() {
+    let cluster = deploy_with_image(&[]);
+    let (lab, (active, _)) = (&cluster.lab, cluster.active_and_standby());
+    for node in NODES {
+        let slow = r#"printf '#!/bin/sh\nsleep 30 && exec /sbin/xfs_repair.real "$@"\n' >/sbin/xfs_repair"#;
+        lab.sh(node, &format!("cp /sbin/xfs_repair /sbin/xfs_repair.real && {slow}"));
+    }
+    lab.sh(active, "xfs_io -x -c shutdown /gldata00");
+    await_status(&cluster, 2, "too large for a check at its start");
+    service(&cluster, "disable");
+    lab.sh(active, &format!("{PROGRAM} check data00"));
+    service(&cluster, "enable");
+    await_status(&cluster, 0, "healthy");
+}
