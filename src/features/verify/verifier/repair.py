@@ -49,7 +49,7 @@ def repairable(differences: Sequence[Mismatch], source: int, excluded: Sequence[
 
 def unreadable_on_source(comparison: Comparison, source: int) -> list[UnrepairedFile]:
     return [
-        UnrepairedFile(it, it.path, [comparison.trees[at].host for at, has_failed in it.values.items() if not has_failed])
+        UnrepairedFile(it, it.path, [comparison.trees[at].host for at, failed in it.values.items() if not failed])
         for it in comparison.differences
         if it.kind == "unreadable" and it.values[source]
     ]
