@@ -1,7 +1,10 @@
 //! What `status` says about the disk below a replica.
 
+use std::collections::BTreeMap;
+
 use super::program::{DiskEvent, DiskHealth, SCRIPT_FILE};
-use crate::model::{NodeName, VolumeName};
+use crate::model::{Next, NodeName, VolumeName};
+use crate::observed::PlanContext;
 
 pub(super) struct DiskReport<'a> {
     pub(super) volume: &'a VolumeName,
@@ -53,6 +56,21 @@ impl DiskReport<'_> {
         });
         repaired.into_iter().chain(loss)
     }
+}
+
+/// The daemon learns of an I/O error only from the log of its brick.
+pub(super) fn unlogged(
+    cx: &PlanContext<'_>,
+    volume: &VolumeName,
+    options: &BTreeMap<String, String>,
+) -> Option<String> {
+    const OPTION: &str = "diagnostics.brick-log-level";
+    options.get(OPTION).filter(|level| ["CRITICAL", "NONE"].iter().any(|it| it.eq_ignore_ascii_case(level)))?;
+    Some(format!(
+        "the disk errors of volume {volume} go unnoticed, because its bricks do not log them: write \
+         `{OPTION}: ERROR` in its `options`, and run {}",
+        cx.suggest(Next::Apply)
+    ))
 }
 
 fn time(event: &DiskEvent) -> String {

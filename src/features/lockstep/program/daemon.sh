@@ -42,8 +42,7 @@ check_rarely() {
   note_watch
   if is_disk_stalled; then return; fi
   (keep_ballast &)
-  (reserve_logs &)
-  keep_indexed
+  check_disk_rarely
   if [ "$holder" = both ] && has_dirty_entries; then (exec_tasks find-leftovers &); fi
 }
 

@@ -13,6 +13,7 @@
 
 brick_logs=/var/log/glusterfs/bricks
 repairer='' repair_at=0 repair_pause=0 repairing_for='' repaired_as='' strikes=0 struck_at=0 held_until=0
+inspect_at=0 disk_check_at=0
 
 has_defect() {
   for file in "$volatile/defects/$1"*; do [ ! -e "$file" ] || return 0; done
@@ -185,8 +186,8 @@ keep_repairs() {
     exec_tasks "repair,$other,$role" &
     repairer=$! repairing_for=repair repair_pause=$((repair_pause > 1800000 ? repair_pause : repair_pause * 2 + 3000))
     repair_at=$((now_ms + repair_pause))
-  elif counts_as_current && have_shards_changed; then
-    inspect quick
+  elif counts_as_current && [ "$now_ms" -ge "$inspect_at" ] && have_shards_changed; then
+    inspect_at=$((now_ms + 15000)) && inspect quick
   fi
 }
 
@@ -211,6 +212,16 @@ keep_indexed() {
 }
 
 forget_indexed() { [ ! -e "$stored/indexed" ] || { rm -f -- "$stored/indexed" && sync_stored; }; }
+
+check_disk_rarely() {
+  if [ "$now_ms" -ge "$disk_check_at" ]; then
+    disk_check_at=$((now_ms + 60000))
+    (reserve_logs &)
+    keep_indexed
+  elif $checkpoints && ! $indexed; then
+    keep_indexed
+  fi
+}
 
 # note_watch: an earlier release has not read the logs. `status` asks for a comparison if that one has used the volume.
 note_watch() {

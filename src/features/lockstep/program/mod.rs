@@ -47,7 +47,7 @@ pub const SCRIPT: &str = concat!(
     include_str!("inherit.sh"),
     include_str!("pause.sh"),
     worker!(
-        __init__ blanks brick clock comparison contents crew drain files flush follower gaps handles healer layout listing
+        __init__ blanks brick clock comparison contents crew drain files flush gaps handles healer layout listing
         locked marks metadata names programs race repair replica results rpc scans sectors space tasks tree volfile
     ),
     include_str!("jobs.sh"),

@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from . import comparison, drain, follower, gaps, listing, locked, marks, repair, results, scans, space
+from . import comparison, drain, gaps, listing, locked, marks, repair, results, scans, space
 from .healer import Healer
 from .race import SHORT_PASS_SECONDS, Race
 from .replica import Replica
@@ -65,9 +65,7 @@ def heal_data(replicas: list[Replica], *command: str) -> None:
     """Heals the data that is left, and then becomes GlusterFS's healer for any later mark."""
     for replica in replicas:
         locked.heal(replica)
-    if os.fork() == 0:
-        follower.follow(replicas, str(os.getppid()))
-        os._exit(0)
+    Path("progress").unlink(missing_ok=True)
     os.execvp(command[0], command)
 
 
