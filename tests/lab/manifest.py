@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Lists all that must be equal on the bricks of a replica set. It shares no code with bricklayer.
 
-Usage: manifest.py BRICK [--no-data]
+Usage: manifest.py BRICK [--no-data] [NAME...]
 
     list() { tests/lab/lab in "$1" python3 - /glvol00/brick <tests/lab/manifest.py; }
     diff <(list node01) <(list node02)
@@ -9,9 +9,11 @@ Usage: manifest.py BRICK [--no-data]
 Each name has a line with its id, mode, owner, links, content and user attributes. A line that begins with "!" is damage
 even if both bricks have it: a missing or wrong handle, or a leftover of a heal. A line that begins with "#" is a handle
 without a name, which a crash can leave and no client can find. Nothing may write to the brick meanwhile.
---no-data leaves out sizes and contents, which an arbiter does not have.
+--no-data leaves out sizes and contents, which an arbiter does not have. With names, as a listing has quoted them, it
+lists only those and the root.
 """
 
+import ast
 import errno
 import os
 import stat
@@ -19,6 +21,7 @@ import sys
 import uuid
 import zlib
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 
 BLOCK = 1 << 16
@@ -108,8 +111,15 @@ def manifest(with_data: bool) -> Iterator[str]:
     yield from (f"# {handle} has no name" for handle in unused)
 
 
+def excerpt(names: list[str], with_data: bool) -> Iterator[str]:
+    for name in {".", *map(ast.literal_eval, names)}:
+        with suppress(FileNotFoundError, NotADirectoryError):
+            yield f"{name!a}\t" + " ".join(describe(Path(name), with_data))
+
+
 if __name__ == "__main__":
-    if len(sys.argv) < 2 or sys.argv[2:] not in ([], ["--no-data"]) or not os.path.isdir(sys.argv[1]):
+    if len(sys.argv) < 2 or not os.path.isdir(sys.argv[1]):
         sys.exit(__doc__)
     os.chdir(sys.argv[1])
-    print("\n".join(sorted(manifest(with_data=len(sys.argv) == 2))))
+    names, with_data = [it for it in sys.argv[2:] if it != "--no-data"], "--no-data" not in sys.argv
+    print("\n".join(sorted(excerpt(names, with_data) if names else manifest(with_data))))

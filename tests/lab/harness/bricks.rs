@@ -21,9 +21,13 @@ impl Lab {
     /// The clients pause, but the database still writes in the background. So each name must be equal in one listing.
     #[track_caller]
     pub fn compare_bricks(&self, nodes: [&str; 2], options: &[&str], is_current: impl Fn() -> bool) -> bool {
-        let (_pause, start) = (self.pause_clients(), Instant::now());
+        let (_pause, mut start) = (self.pause_clients(), Instant::now());
         let mut suspects: Option<BTreeSet<String>> = None;
         loop {
+            // A complete listing of a large image takes so long that the service writes during each one.
+            let few = suspects.as_ref().filter(|it| it.len() < 100 && !it.iter().any(|name| name.starts_with('!')));
+            let options =
+                &options.iter().copied().chain(few.into_iter().flatten().map(String::as_str)).collect::<Vec<_>>();
             let listings = scope(|threads| {
                 let running = nodes.map(|node| threads.spawn(move || self.list_brick(node, options)));
                 running.map(|thread| thread.join().expect("a listing does not panic"))
@@ -35,7 +39,9 @@ impl Lab {
                     report(&format!("{nodes:?} have the same {} names ({:.1?})", listings[0].len(), start.elapsed()));
                     return true;
                 }
-                suspects = Some(names);
+                if suspects.replace(names).is_none() {
+                    start = Instant::now();
+                }
             }
             if !is_current() {
                 report(&format!("another fault or resync has ended the comparison; not equal yet: {suspects:?}"));

@@ -10,10 +10,10 @@ use crate::lab::timing::failover::NODES;
 
 const FILE: &str = "/gldata00/target";
 /// Prints the file on a brick and the offset in it that have the first block of [`FILE`].
-const LOCATE: &str = r#"if [ -d /glvol00/brick/.shard ]; then
+const LOCATE: &str = r"if [ -d /glvol00/brick/.shard ]; then
   at=$(($(xfs_bmap /gldata00/target | sed -n '2s/.*: \([0-9]*\)\.\..*/\1/p') * 512))
   echo /glvol00/brick/.shard/*.$((at / 16777216 + 1)) $((at % 16777216))
-else echo /glvol00/brick/target 0; fi"#;
+else echo /glvol00/brick/target 0; fi";
 
 pub fn deploy_on_faulty_disks(spec: &str) -> Cluster {
     let lab = Lab::up(&NODES);
