@@ -35,7 +35,7 @@ keep_healer() {
     data-*)
       print_healer_graph >"$volatile/healer.vol" && rm -f -- "$volatile/problem" || return
       options=--no-daemon,--volfile=$volatile/healer.vol,--client-pid=-6,--process-name=lockstep-healer
-      exec_tasks "heal-data,glusterfs,$options,--log-file=/var/log/glusterfs/lockstep-$volume.log" &
+      exec_tasks "heal-data,/var/log/glusterfs/lockstep-$volume.log,$options" &
       ;;
   esac
   healer=$! healer_heals=$heals

@@ -61,12 +61,12 @@ def heal(replicas: list[Replica], what: str) -> None:
         time.sleep(0.02 if busy and failed_passes <= MOST_FAILED_PASSES else 0.5)
 
 
-def heal_data(replicas: list[Replica], *command: str) -> None:
+def heal_data(replicas: list[Replica], log: str, *options: str) -> None:
     """Heals the data that is left, and then becomes GlusterFS's healer for any later mark."""
     for replica in replicas:
-        locked.heal(replica)
+        locked.heal(replica, log)
     Path("progress").unlink(missing_ok=True)
-    os.execvp(command[0], command)
+    os.execvp("glusterfs", ["glusterfs", f"--log-file={log}", *options])
 
 
 def find_leftovers(replicas: list[Replica]) -> None:
