@@ -25,7 +25,24 @@ pub(crate) fn start_corosync(world: &mut World, at: &NodeName) -> bool {
         joins: BTreeMap::from([(at.clone(), 1)]),
         ..CorosyncDaemon::default()
     });
+    resolve_names(world, at);
     true
+}
+
+/// Corosync looks up host names only when it loads its configuration.
+pub(super) fn resolve_names(world: &mut World, at: &NodeName) {
+    let entries = running_daemon(world, at).map_or(&[][..], |corosync| corosync.conf.nodes());
+    let names = entries.iter().flat_map(|entry| entry.addresses.values());
+    let found = names.filter_map(|name| Some((name.clone(), world.resolve(at, name).into_iter().next()?)));
+    let resolved = found.filter(|(name, address)| name != address).collect();
+    if let Some(corosync) = &mut world.node_mut(at).corosync {
+        corosync.resolved = resolved;
+    }
+}
+
+/// The node with this address of `corosync.conf`. A running Corosync still knows a name that the node has lost.
+pub(super) fn node_at<'w>(world: &'w World, at: &NodeName, address: &str) -> Option<&'w NodeName> {
+    world.node_called(at, address).or_else(|| world.node_called(at, running_daemon(world, at)?.resolved.get(address)?))
 }
 
 /// Stops Corosync. If it `leaves` the cluster properly, the other members drop it at once.
@@ -55,7 +72,7 @@ pub(crate) fn corosync_conf(world: &World, at: &NodeName) -> Option<CorosyncConf
 /// The node's own entry in the node list: the one with an address of this machine.
 #[must_use]
 pub(crate) fn own_entry<'a>(world: &World, at: &NodeName, conf: &'a CorosyncConf) -> Option<&'a NodeEntry> {
-    let is_own_address = |address: &String| world.node_called(at, address) == Some(at);
+    let is_own_address = |address: &String| node_at(world, at, address) == Some(at);
     conf.nodes().iter().find(|entry| entry.addresses.values().any(is_own_address))
 }
 
@@ -75,7 +92,7 @@ pub(crate) fn entry_of<'a>(
     conf: &'a CorosyncConf,
 ) -> Option<&'a NodeEntry> {
     let is_other =
-        |entry: &&NodeEntry| entry.addresses.values().any(|address| world.node_called(at, address) == Some(other));
+        |entry: &&NodeEntry| entry.addresses.values().any(|address| node_at(world, at, address) == Some(other));
     conf.nodes().iter().find(is_other)
 }
 

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::conf::NodeEntry;
-use super::daemon::{log_member, running_daemon};
+use super::daemon::{log_member, node_at, running_daemon};
 use super::quorum;
 use crate::{NodeName, World};
 
@@ -44,7 +44,7 @@ fn receives_over(
 fn links<'w>(world: &'w World, at: &NodeName) -> Links<'w> {
     let entries = running_daemon(world, at).map_or(&[][..], |corosync| corosync.conf.nodes());
     let node_links = |entry: &'w NodeEntry| {
-        let node = entry.addresses.values().find_map(|address| world.node_called(at, address))?;
+        let node = entry.addresses.values().find_map(|address| node_at(world, at, address))?;
         Some((node, entry))
     };
     let links: Links<'_> = entries.iter().filter_map(node_links).collect();

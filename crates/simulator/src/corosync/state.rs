@@ -33,6 +33,9 @@ pub struct CorosyncDaemon {
     /// The token timeout before the last reload, if there was one.
     #[serde(default)]
     pub reloaded: Option<u64>,
+    /// The address of each host name in `conf`, from when the daemon loaded it.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub resolved: BTreeMap<String, String>,
 }
 
 /// A running `corosync-qdevice`, with the settings that it read when it started.

@@ -228,6 +228,7 @@ fn reload(world: &mut World, at: &NodeName, members: &[NodeName]) -> Output {
             corosync.reloaded = Some(corosync.conf.token_ms());
             corosync.conf.reload(&conf);
         }
+        daemon::resolve_names(world, member);
         if !conf.has_device() {
             qdevice::end_qdevice(world, member, Active::Failed);
         }
