@@ -116,7 +116,7 @@ fn a_lost_shard_comes_back_from_the_other_brick_even_if_that_is_stale() {
     let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
     lab.sh(active, "yes MARK | head -c 64M >/gldata00/f && sync /gldata00/f");
     let digest = lab.sh(active, "cksum /gldata00/f");
-    let shards = lab.sh(active, "grep -c MARK /glvol00/brick/.shard/* | sed -n 's/:3355443$//p'");
+    let shards = lab.sh(active, "grep -c MARK /glvol00/brick/.shard/* | sed -n 's/:3......$//p'");
     let [first, second, ..] = shards.lines().collect::<Vec<_>>()[..] else { panic!("{shards}") };
     let reboot_without = |shard| {
         service(&cluster, "disable");
