@@ -4,8 +4,8 @@
 //! layers ask about the protocol. Only the names that follow from the spec are elsewhere, in `desired::lockstep`.
 pub(crate) mod choice;
 pub(crate) mod defaults;
-pub(crate) mod disks;
-mod planner;
+mod disks;
+pub(crate) mod planner;
 pub mod program;
 pub(crate) mod recovery;
 pub(crate) mod roles;

@@ -21,7 +21,10 @@ def last_check(places: Places) -> Path:
 
 
 def record_check(places: Places, *, has_passed: bool) -> None:
-    last_check(places).unlink(missing_ok=True) if has_passed else last_check(places).write_text("damaged")
+    if has_passed:
+        last_check(places).unlink(missing_ok=True)
+    else:
+        last_check(places).write_text("damaged")
     with changed_header(places) as header:
         header.needs_check = not has_passed
 

@@ -17,6 +17,7 @@ from .brick import ROOT, Name
 from .contents import BLOCK, is_zero
 from .layout import DISK, FOLDER, SHARD_BYTES, SHARDS, SHARDS_ID, Layout
 from .replica import Replica
+from .sectors import DEAD
 
 UNREACHABLE = ("off", "away")
 
@@ -64,7 +65,7 @@ def inspect(replica: Replica, depth: str) -> None:
     else:
         if has_gaps(replica.root, is_thorough=depth == "thorough"):
             Path("defects/gaps").touch()
-    if any(Path(replica.root, ".glusterfs/bricklayer-dead").glob("*")):
+    if any(Path(replica.root, DEAD).glob("*")):
         Path("defects/dead").touch()
 
 

@@ -21,11 +21,9 @@ from uuid import UUID, uuid4
 from . import gaps, results, scans
 from .contents import BLOCK, next_data
 from .replica import Replica
-from .sectors import SECTOR, DiskFile
+from .sectors import DEAD, KEPT, SECTOR, DiskFile
 
 DEFECTS = Path("defects")
-# These folders keep blocks out of use: those that take no write, and those whose data the other replica may lack.
-DEAD, KEPT = ".glusterfs/bricklayer-dead", ".glusterfs/bricklayer-kept"
 # The seconds between the reads of a block before stale data may replace it. An error of a cable passes meanwhile.
 RETRY_PAUSES = (1, 3, 6)
 

@@ -12,6 +12,8 @@ from struct import pack
 SECTOR = 4096
 FICLONERANGE = 0x4020940D
 CAPABILITIES = "security.capability"
+# These folders keep blocks out of use: those that take no write, and those whose data the other replica may lack.
+DEAD, KEPT = ".glusterfs/bricklayer-dead", ".glusterfs/bricklayer-kept"
 
 
 def whole(length: int) -> int:
