@@ -22,7 +22,7 @@ pub fn report(VerifyReport { volume, saved, verification, .. }: &VerifyReport, s
             it.kind == ReplicaDifferenceKind::Unreadable && it.nodes.first().is_some_and(|group| group.contains(node))
         });
         let problem = if still_fails { "cannot read some blocks" } else { "could not read some blocks at first" };
-        page.paragraph(0, 2, &[(Paint::Plain, &format!("{node} {problem}; check its disk"))]);
+        page.paragraph(0, 2, &[(Paint::Plain, &format!("{node} {problem}; check its disk with `dmesg` there"))]);
     }
     let data = if *contents { format!("with {}", human_size(*bytes)) } else { "without contents".to_owned() };
     page.paragraph(0, 2, &[(Paint::Plain, &format!("compared {} {data} at {ended}", count(*entries, "file")))]);

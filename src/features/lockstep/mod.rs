@@ -4,7 +4,7 @@
 //! layers ask about the protocol. Only the names that follow from the spec are elsewhere, in `desired::lockstep`.
 pub(crate) mod choice;
 pub(crate) mod defaults;
-mod disks;
+mod disk_report;
 pub(crate) mod planner;
 pub mod program;
 pub(crate) mod recovery;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::defaults::why_not_by_default;
-use super::disks::{self, DiskReport};
+use super::disk_report::{self, DiskReport};
 use super::program;
 use super::state::{
     ReplicaRecord, awaits_switch, has_options, is_daemon_running, is_member, needs_record, remount_notice, resync,
@@ -40,7 +40,7 @@ pub(super) fn add_reasons(cx: &PlanContext<'_>, status: &mut Status, degraded: &
     }
     for (name, volume) in desired::volumes(cx.spec) {
         let gluster = GlusterState::observed(cx);
-        status.notices.extend(gluster.volume(name).and_then(|there| disks::unlogged(cx, name, &there.options)));
+        status.notices.extend(gluster.volume(name).and_then(|there| disk_report::unlogged(cx, name, &there.options)));
         for node in desired::nodes(volume) {
             let Observed::Known(vitals) = cx.query(node, &program::vitals(name.as_str())) else { continue };
             let report = DiskReport { volume: name, node, health: &vitals.disk };

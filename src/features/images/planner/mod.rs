@@ -78,8 +78,9 @@ fn assess_image(image: &ImageMount<'_>, images: &[ImageMount<'_>], found: &mut A
         }
         found.add_step(wait);
     }
-    for (brick, desired) in lacking.iter().zip(image.mount.image.iter().cycle()) {
-        found.steps.extend(reserve::steps(image, brick, desired.size, created.clone()));
+    if let Some(desired) = image.mount.image {
+        let steps = lacking.iter().flat_map(|brick| reserve::steps(image, brick, desired.size, created.clone()));
+        found.steps.extend(steps);
     }
     found.steps.extend(jobs::steps(image, all, running));
 }

@@ -48,7 +48,8 @@ pub const SCRIPT: &str = concat!(
     include_str!("pause.sh"),
     worker!(
         __init__ blanks brick clock comparison contents crew drain files flush gaps handles healer layout listing
-        locked marks metadata names programs race repair replica results rpc scans sectors space tasks tree volfile
+        locked marks metadata names programs race refill repair replica results rpc scans sectors space tasks tree
+        volfile
     ),
     include_str!("jobs.sh"),
     include_str!("generation.sh"),
@@ -56,6 +57,8 @@ pub const SCRIPT: &str = concat!(
     include_str!("clean-stop.sh"),
     include_str!("ballast.sh"),
     include_str!("disk.sh"),
+    include_str!("repairs.sh"),
+    include_str!("indexed.sh"),
     include_str!("guest.sh"),
     include_str!("healer.sh"),
     include_str!("peer.sh"),

@@ -103,7 +103,7 @@ class NodeChecks:
             volume, (is_recent, error) = folder.name, read_event(folder / "disk")
             disks, _, what = error.partition(" ")
             if error and (is_recent or any(Path(f"/run/bricklayer/lockstep-{volume}/defects").glob("*"))):
-                hint = f"check it with `dmesg` and `smartctl -a {disks.partition(',')[0]}` there, and run {status}"
+                hint = f"check it with `dmesg` there, and run {status}"
                 yield Finding(f"disk {volume} {node}", f"disk {disks} on {node} {what}; {hint}", delay=10)
             else:
                 yield fine(f"disk {volume} {node}", f"the disk of volume {volume} on {node} has no new errors")

@@ -97,6 +97,12 @@ def has(replica: Replica, file: UUID, offset: int, data: bytes) -> bool:
         return False
 
 
+def end_of_blank(replica: Replica, file: UUID, window: range, old_size: int) -> int:
+    """Where the first data of the stale replica is. Before that, it would only compute checksums of zeros."""
+    is_worth_a_request = window.start + BLOCK < old_size
+    return replica.peer.next_data(file, window.start) if is_worth_a_request else window.start
+
+
 def copy(replica: Replica, file: UUID, progress: Progress, locked: Lock = nullcontext) -> File:
     """Writes the blocks that differ, and waits for the disk. Returns the status of the copy.
 
@@ -115,10 +121,13 @@ def copy(replica: Replica, file: UUID, progress: Progress, locked: Lock = nullco
     is_complete, end = True, 0
     for window in windows(status.st_size, progress):
         with locked():
+            blank_end = end_of_blank(replica, file, window, old_size)
             for offset, data in blocks(replica, file, window, BLOCK if is_dense else SPARSE_BLOCK):
                 if data is None:
                     is_complete = False
-                elif is_one_write or not (is_zero(data) if offset >= old_size else has(replica, file, offset, data)):
+                    continue
+                is_blank = offset >= old_size or offset + len(data) <= blank_end
+                if is_one_write or not (is_zero(data) if is_blank else has(replica, file, offset, data)):
                     replica.peer.write(file, offset, data)
                     end = offset + len(data)
     if is_one_write and end < status.st_size:

@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import NamedTuple
 from uuid import UUID, uuid4
 
-from . import gaps, results, scans
+from . import gaps, refill, results, scans
 from .contents import BLOCK, next_data
 from .replica import Replica
 from .sectors import DEAD, KEPT, SECTOR, DiskFile
@@ -83,7 +83,7 @@ class FileRepair:
                     raise OSError(errno.EIO, "a sector takes no write")
 
     def fetch(self, offset: int, length: int) -> bytes:
-        if self.peer in gaps.UNREACHABLE:
+        if self.peer in refill.UNREACHABLE:
             raise OSError(errno.EIO, "only the other replica can have the data of an unreadable sector")
         if self.peer != "current" and not self.has_retried:
             for seconds in RETRY_PAUSES:
@@ -157,7 +157,7 @@ def repair_defect(replicas: list[Replica], name: str, sides: Sides) -> None:
             gaps.inspect(replica, "thorough")
     for replica in replicas if not file else ():
         if kind == "gaps":
-            gaps.fill(replica, sides.peer)
+            refill.fill(replica, sides.peer)
         else:
             {"other": forget_cache, "dead": release_dead_blocks}[kind](replica)
 

@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from . import comparison, drain, gaps, listing, locked, marks, repair, results, scans, space
+from . import comparison, drain, gaps, listing, locked, marks, refill, repair, results, scans, space
 from .healer import Healer
 from .race import SHORT_PASS_SECONDS, Race
 from .replica import Replica
@@ -32,7 +32,7 @@ FOR_EACH_BRICK: dict[str, Callable[..., None]] = {
     "trim": space.trim,
     "sync": Replica.sync,
     "inspect": gaps.inspect,
-    "add-blanks": gaps.add_as_blanks,
+    "add-blanks": refill.add_as_blanks,
     "require-shards": gaps.require_none,
 }
 

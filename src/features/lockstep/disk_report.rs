@@ -16,14 +16,11 @@ impl DiskReport<'_> {
     /// What has happened, and the hint.
     fn error(&self) -> (String, String) {
         let node = self.node;
-        match self.health.last_error.as_ref().and_then(|it| Some((it.text.split_once(' ')?, time(it)))) {
-            Some(((disks, what), at)) => {
-                let first = disks.split(',').next().unwrap_or(disks);
-                let hint = format!("check it with `dmesg` and `smartctl -a {first}` on {node}");
-                (format!("disk {disks} on {node} {what} at {at}"), hint)
-            }
-            None => (format!("the disk of {node} has had an error"), format!("check it with `dmesg` on {node}")),
-        }
+        let error = match self.health.last_error.as_ref().and_then(|it| Some((it.text.split_once(' ')?, time(it)))) {
+            Some(((disks, what), at)) => format!("disk {disks} on {node} {what} at {at}"),
+            None => format!("the disk of {node} has had an error"),
+        };
+        (error, format!("check it with `dmesg` on {node}"))
     }
 
     /// Why the volume is degraded.
@@ -96,7 +93,7 @@ mod tests {
         let error = "disk\t86400 5 /dev/sdb has refused a write\n";
         let (problem, notices) = reported(&format!("{error}defect\tread \ndefect\twrite a sector takes no write\n"));
         let expected = "disk /dev/sdb on n1 has refused a write at 1970-01-02 00:00:00 UTC, and a sector takes no write: \
-                        check it with `dmesg` and `smartctl -a /dev/sdb` on n1, and replace it";
+                        check it with `dmesg` on n1, and replace it";
         assert_eq!((problem.as_deref(), notices.len()), (Some(expected), 0));
         assert!(matches!(reported(error), (None, notices) if notices[0].starts_with("disk /dev/sdb on n1")));
         assert_eq!(reported(&error.replace(" 5 ", " 2600000 ")), (None, Vec::new()));
