@@ -40,6 +40,24 @@ fn a_dead_sector_of_the_active_node_only_restarts_the_service_on_a_plain_volume(
     dead_sector(Cluster::SPEC);
 }
 
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_dead_sector_does_not_disturb_another_service_on_the_same_node_and_disk() {
+    let cluster = deploy_on_faulty_disks(IMAGE_SPEC);
+    let volume = "volumes:\n  other: {replica: 2, bricks: [node01:/glvol00/other, node02:/glvol00/other]}\n";
+    let mount = "mounts:\n  other: {volume: other, path: /other, image: {size: 512MiB}}\n";
+    let service = "services:\n  other: {failoverDomain: dom01, resources: [mount: other]}\n";
+    let edits = [("volumes:\n", volume), ("mounts:\n", mount), ("services:\n", service)];
+    let (lab, (active, _)) = (&cluster.lab, cluster.active_and_standby());
+    lab.apply(&lab.spec_from(IMAGE_SPEC, &edits)).exits(0);
+    lab.bricklayer(&["service", "relocate", "other", "--to", active, &cluster.spec]).exits(0);
+    let write = "while dd if=/dev/urandom of=/other/file bs=4k count=1 conv=fsync status=none; do sleep 0.1; done";
+    lab.sh(active, &format!("mountpoint /other && systemd-run -u writer -p WorkingDirectory=/other sh -c '{write}'"));
+    survive_dead_sector(&cluster, active);
+    lab.sh(active, "systemctl is-active writer");
+    assert_eq!(lab.current_replica(active, "other"), "both");
+}
+
 /// Other writes to the same file overlap the one that fails, so GlusterFS clears its mark.
 fn refused_write(spec: &str) {
     let cluster = deploy_on_faulty_disks(spec);
@@ -137,12 +155,23 @@ fn a_lost_shard_comes_back_from_the_other_brick_even_if_that_is_stale() {
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn the_service_waits_for_a_job_that_has_lost_its_lock() {
-    let cluster = deploy_with_image(&[]);
+fn the_service_waits_for_a_job_that_has_lost_its_lock_but_not_for_one_that_a_blackout_has_ended() {
+    let cluster = deploy_with_image(&[("restricted: true", "restricted: true, ordered: true")]);
     let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
-    service(&cluster, "disable");
-    lab.sh(standby, &format!("systemd-run --unit=job {PROGRAM} run data00 sh -c 'touch /run/runs; sleep 600'"));
-    lab.wait_until(standby, "test -e /run/runs");
+    let start_job = || {
+        service(&cluster, "disable");
+        lab.sh(standby, &format!("systemd-run --unit=job {PROGRAM} run data00 sh -c 'touch /run/runs; sleep 600'"));
+        lab.wait_until(standby, "test -e /run/runs");
+    };
+    start_job();
+    Fault::Blackout.cause(lab, active);
+    lab.boot_all();
+    lab.wait_until(active, "[ $(cibadmin -Q | grep -c 'name=\"healgate-data00\" value=\"1\"') = 2 ]");
+    service(&cluster, "enable");
+    assert_eq!(cluster.active_and_standby().0, active);
+    cluster.wait_until_resynced();
+
+    start_job();
     Fault::BrickDies.cause(lab, standby);
     cluster.wait_for_record(active, active);
     lab.bricklayer(&["service", "enable", SERVICE, "--timeout", "20s", &cluster.spec]);

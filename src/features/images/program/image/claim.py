@@ -35,7 +35,8 @@ class Holder(Enum):
 ABANDONED = "job"
 # With this variable of an agent, Pacemaker 2.1.5 answers only for the local node (ClusterLabs/pacemaker#3027).
 FOR_ALL_NODES = ("env", "--unset=OCF_RESKEY_CRM_meta_on_node")
-NO_SUCH_ATTRIBUTE = 105
+# The exit code for this differs between its versions.
+NO_SUCH_ATTRIBUTE = b"attribute does not exist"
 TOKEN = uuid4().hex[:16]
 # It waits for the end of its input, which even a killed job closes.
 WITHDRAW = 'trap "" HUP INT TERM; read -r _; ! systemctl is-active --quiet pacemaker.service || "$@" --delete'
@@ -80,7 +81,7 @@ def is_job_running(places: Places, claim: str) -> bool:
     if kind != Holder.JOB.value or node == os.uname().nodename:
         return False
     query = subprocess.run([*FOR_ALL_NODES, *job_attribute(places, token), "--query", "--all"], capture_output=True)
-    has_answered = query.returncode in (0, NO_SUCH_ATTRIBUTE)
+    has_answered = query.returncode == 0 or NO_SUCH_ATTRIBUTE in query.stderr
     return 'value="runs"' in query.stdout.decode() or not has_answered or not has_quorum()
 
 
