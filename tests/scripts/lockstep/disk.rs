@@ -52,3 +52,12 @@ fn only_a_replica_that_counts_as_current_is_down_with_a_gap() {
         mv "$volatile/defects/gaps~" "$volatile/defects/other~"; show"#;
     assert_eq!(run(&Sandbox::new(), commands), "up up up down down up failing failing failing ");
 }
+
+#[test]
+fn the_dirty_marks_of_a_crash_do_not_ask_for_a_second_resync() {
+    let commands = format!(
+        r#"bricks=$stored holder=both && mkdir -p "$stored/.glusterfs/indices/dirty/{ID}"
+        for unclean in true false; do may_have_leftovers && echo "looks if unclean is $unclean"; done"#
+    );
+    assert_eq!(run(&Sandbox::new(), &commands), "looks if unclean is false\n");
+}

@@ -43,8 +43,11 @@ check_rarely() {
   if is_disk_stalled; then return; fi
   (keep_ballast &)
   check_disk_rarely
-  if [ "$holder" = both ] && has_dirty_entries; then (exec_tasks find-leftovers &); fi
+  if may_have_leftovers; then (exec_tasks find-leftovers &); fi
 }
+
+# An unclean replica gets a resync anyway. A result that arrives during that resync would cause a second one.
+may_have_leftovers() { [ "$holder" = both ] && ! $unclean && has_dirty_entries; }
 
 has_dirty_entries() {
   for path in $bricks; do

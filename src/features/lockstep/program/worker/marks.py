@@ -141,4 +141,9 @@ def hand_over_blame(replica: Replica) -> None:
 
 
 def has_leftovers(replica: Replica) -> bool:
-    return any(time.time() - mark.status.st_ctime > LEFTOVER_SECONDS for mark in listed(replica, DIRTY))
+    """The status in a mark is older than its counters, and so can be from before a write that has just begun."""
+    for mark in listed(replica, DIRTY):
+        inode = replica.locate(mark.file)
+        if inode and time.time() - inode.status.st_ctime > LEFTOVER_SECONDS:
+            return True
+    return False
