@@ -11,9 +11,9 @@ use crate::lab::timing::lockstep::with_image::{IMAGE_SPEC, PROGRAM, deploy_with_
 
 const SIZE: &str = "df -BM --output=size /gldata00 | tr -dc 0-9";
 const CHECK_LOG: &str = "/run/bricklayer/image-data00/check.log";
-/// The first inodes are in the first shard, after the headers of the file system.
-const DAMAGE_INODES: &str = "head -c 64K /dev/zero | dd of=$(ls /glvol00/brick/.shard/*.1) bs=64K seek=1 \
-    conv=notrunc,fsync iflag=fullblock status=none";
+/// Overwrites the inodes from the number `$root` on. In the first group of XFS, that number gives the place.
+const DAMAGE_INODES: &str = "dd if=/dev/zero of=$(ls /glvol00/brick/.shard/*.$((root / 32768 + 1))) bs=512 count=128 \
+    seek=$((root % 32768)) conv=notrunc,fsync status=none";
 
 /// The kernel opens the image while one brick is away, and keeps it open through the resync.
 #[test]
@@ -80,9 +80,10 @@ fn an_io_error_restarts_the_service_on_a_checked_file_system_and_damage_keeps_it
     cluster.assert_intact(client);
     lab.bricklayer(&["status", &cluster.spec]).exits(0);
 
+    let root = lab.sh(cluster.active_and_standby().0, "stat -c %i /gldata00");
     lab.bricklayer(&["service", "disable", SERVICE, &cluster.spec]).exits(0);
     for node in [active, standby] {
-        lab.sh(node, DAMAGE_INODES);
+        lab.sh(node, &format!("root={}; {DAMAGE_INODES}", root.trim()));
     }
     lab.try_sh(active, &format!("{PROGRAM} check data00")).exits(1);
     lab.bricklayer(&["service", "enable", SERVICE, "--timeout", "90s", &cluster.spec]);
