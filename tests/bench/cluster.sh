@@ -36,12 +36,12 @@ deploy() {
   bricklayer apply --yes
 }
 
-# prepare: boots the nodes, and writes the spec.
+# prepare [OPTION OF `lab up`]: boots the nodes, and writes the spec.
 prepare() {
   local keys=$LAB_DIR/ssh
   [[ $BRICKLAYER != "$ROOT/"* ]] || cargo build --release --locked --manifest-path "$ROOT/Cargo.toml"
   lab packages
-  lab up "${NODES[@]}"
+  lab up "$@" "${NODES[@]}"
   sed -e "s|{user: root}|{user: root, identityFile: $keys/id_ed25519, knownHosts: $keys/known_hosts}|" \
     -e "s|scram-sha-256|trust|; s|./fence_virsh_key|$keys/fence_key|" "$ROOT/specs/lockstep.yaml" >"$WORK/spec.yaml"
   if ((REPLICAS == 3)); then
@@ -99,3 +99,24 @@ time_recovery() {
 # read_by NODE: the MiB that the brick's process has read since it started, from its disk and from the network.
 # shellcheck disable=SC2016 # expanded on the node
 read_by() { on "$1" 'cat /proc/$(pidof glusterfsd)/io' | awk '$1 == "rchar:" { print int($2 / 2 ^ 20) }'; }
+
+declare -A results
+rows=() column=''
+
+# record ROW VALUE: stores a result for the current column.
+record() {
+  [[ " ${rows[*]@Q} " == *" ${1@Q} "* ]] || rows+=("$1")
+  results[$1,$column]=$2
+  echo "$column: $1: $2" >&2
+}
+
+# print_table TITLE COLUMN...
+print_table() {
+  local row
+  printf '%-46s' "$1" && printf '%11s' "${@:2}" && echo
+  for row in "${rows[@]}"; do
+    printf '%-46s' "$row"
+    for column in "${@:2}"; do printf '%11s' "${results[$row,$column]}"; done
+    echo
+  done
+}
