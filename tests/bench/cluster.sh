@@ -36,12 +36,12 @@ deploy() {
   bricklayer apply --yes
 }
 
-# prepare [OPTION OF `lab up`]: boots the nodes, and writes the spec.
+# prepare: boots the nodes, and writes the spec. `node_kind` can be an option of `lab up`.
 prepare() {
   local keys=$LAB_DIR/ssh
   [[ $BRICKLAYER != "$ROOT/"* ]] || cargo build --release --locked --manifest-path "$ROOT/Cargo.toml"
   lab packages
-  lab up "$@" "${NODES[@]}"
+  lab up ${node_kind:+"$node_kind"} "${NODES[@]}"
   sed -e "s|{user: root}|{user: root, identityFile: $keys/id_ed25519, knownHosts: $keys/known_hosts}|" \
     -e "s|scram-sha-256|trust|; s|./fence_virsh_key|$keys/fence_key|" "$ROOT/specs/lockstep.yaml" >"$WORK/spec.yaml"
   if ((REPLICAS == 3)); then
