@@ -3,6 +3,7 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
+use std::process::Command;
 
 use crate::binary::run;
 
@@ -171,4 +172,16 @@ fn an_application_can_log_in_after_the_first_apply_and_a_new_password_is_a_chang
     bricklayer(folder, 0, &["apply", "--yes"]);
     let world = fs::read_to_string(folder.join("state/quickstart/world.json")).expect("the simulated cluster");
     assert!(world.contains("\"shop\":\"app\"") && world.contains(stored));
+}
+
+/// The simulated commands of this deployment take longer than a lease lasts.
+#[test]
+fn the_first_apply_of_the_template_repeats_no_step() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = folder.path();
+    let mut init = Command::new(env!("CARGO_BIN_EXE_bricklayer"));
+    let created = init.args(["init", "--template", "postgresql"]).arg(folder.join("cluster.yaml")).output();
+    assert!(created.expect("bricklayer runs").status.success());
+    let output = bricklayer(folder, 0, &["apply", "--yes"]);
+    assert!(output.contains("create role app") && !output.contains("next try"), "{output}");
 }

@@ -39,7 +39,7 @@ impl<'a> DirectCommands<'a> {
 
     pub(crate) async fn lease(&mut self, nodes: impl IntoIterator<Item = &NodeName>) -> Result<(), DirectError> {
         let transport = self.reconciler.transport;
-        let due = nodes.into_iter().filter(|node| !self.leases.is_fresh(node, transport.now())).cloned().collect();
+        let due = nodes.into_iter().filter(|node| !self.leases.is_fresh(node, transport)).cloned().collect();
         self.leases.take(transport, &due).await?;
         Ok(())
     }

@@ -72,7 +72,8 @@ impl Leases {
 
     /// Whether this run took or renewed the lease of `node` less than one renewal interval ago.
     #[must_use]
-    pub fn is_fresh(&self, node: &NodeName, now: Instant) -> bool {
+    pub fn is_fresh(&self, node: &NodeName, transport: &dyn Transport) -> bool {
+        let now = transport.lease_time();
         let is_recent = |renewed: &Instant| now.saturating_duration_since(*renewed) < self.renewal_interval();
         self.renewed.get(node).is_some_and(is_recent)
     }
@@ -90,7 +91,7 @@ impl Leases {
     pub async fn take(&mut self, transport: &dyn Transport, nodes: &BTreeSet<NodeName>) -> Result<Tenure, LeaseError> {
         let mut tenure = Tenure::Kept;
         for node in nodes {
-            let since = transport.now();
+            let since = transport.lease_time();
             let on_node = match self.take_one(transport, node).await {
                 Err(LeaseError::Taken { holder, .. }) if (self.is_gone)(&holder) => {
                     tracing::info!(%node, %holder, "taking over the lease of a run that has ended");
@@ -133,7 +134,7 @@ impl Leases {
     /// Renews the leases of this run. If a node does not answer, its lease expires at the old time. After that, the
     /// node refuses changes.
     async fn renew(&mut self, transport: &dyn Transport) {
-        let since = transport.now();
+        let since = transport.lease_time();
         let renewed = join_all(self.renewed.keys().map(async |node| match self.take_one(transport, node).await {
             Ok(_) => Some(node.clone()),
             Err(error) => {

@@ -380,7 +380,7 @@ impl Session<'_> {
         };
         answering.retain(|node| !self.reconciler.spec.absent.nodes.contains(node) || is_changed(node));
         let now = self.now();
-        if answering.iter().all(|node| self.leases.is_fresh(node, now)) {
+        if answering.iter().all(|node| self.leases.is_fresh(node, self.reconciler.transport)) {
             return true;
         }
         let error = match self.leases.take(self.reconciler.transport, &answering).await {

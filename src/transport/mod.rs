@@ -62,6 +62,11 @@ pub trait Transport: Send + Sync {
         Instant::now()
     }
 
+    /// The current time on the clock by which the nodes let a lease expire.
+    fn lease_time(&self) -> Instant {
+        self.now()
+    }
+
     /// Sleeps for `pause` while the cluster works by itself, as in a self-heal. A simulated cluster can skip this time.
     fn wait(&self, pause: Duration) -> BoxFuture<'_, ()> {
         sleep(pause).boxed()

@@ -122,6 +122,10 @@ impl Transport for WithSecrets {
         self.inner.now()
     }
 
+    fn lease_time(&self) -> Instant {
+        self.inner.lease_time()
+    }
+
     fn wait(&self, pause: Duration) -> BoxFuture<'_, ()> {
         self.inner.wait(pause)
     }

@@ -59,6 +59,8 @@ struct Operator {
     commands: u64,
     /// The total waiting time that was simulated instead of slept.
     skipped: Duration,
+    /// The total of the usual run times of commands in a cluster in a file. They advance its clock, but no caller waits.
+    run_time: Duration,
     faults_ended: bool,
     crashed: bool,
     /// The unreachable nodes, each with the sequence number of the command from which it answers again.
@@ -246,6 +248,9 @@ impl Simulated {
         let start_ms = world.clock_ms;
         // The commands run in parallel, so all of them together wait as long as the slowest one.
         let (outcomes, slowest_ms) = operator.run_batch(world, node, commands, lease);
+        if self.shared.store.is_some() {
+            operator.run_time += Duration::from_millis(world.clock_ms - start_ms);
+        }
         let wait = if self.shared.takes_time {
             self.shared.advanced_by(world.clock_ms - start_ms) + Duration::from_millis(slowest_ms)
         } else {
@@ -282,6 +287,11 @@ impl Transport for Simulated {
 
     fn now(&self) -> Instant {
         Instant::now() + lock(&self.operator).skipped
+    }
+
+    fn lease_time(&self) -> Instant {
+        let run_time = lock(&self.operator).run_time;
+        self.now() + run_time
     }
 
     fn wait(&self, pause: Duration) -> BoxFuture<'_, ()> {
