@@ -137,6 +137,8 @@ lab_spawn() {
   loops_release "$(node_dir "$1")"
   root_disk_mount "$(node_dir "$1")"
   root_mount "$(node_dir "$1")"
+  # The network namespace outlives a boot, but the firewall rules of a real machine do not.
+  nsenter --net="/run/netns/$(node_ns "$1")" nft flush ruleset
   watchdog_stop "$1"
   ! watchdog_runs "$1" || devices=(--bind="$(readlink "$(watchdog_dir "$1")/device"):/dev/watchdog")
   # This keeps /proc/sys and /proc/sysrq-trigger read-only. Through them, a node could reboot this machine.
@@ -250,11 +252,19 @@ node_kill() (
 )
 
 # This must also work for incomplete nodes, so each step allows that there is nothing to remove.
-# The kernel would remove the cables only some time after the namespace, and the next node could not get its own.
 node_destroy() {
-  local network
-  for network in "${NETWORKS[@]}"; do ip -n "$(admin_ns)" link delete "$(port_of "$1" "$network")"; done
-  node_remove "$1" && rm -rf --one-file-system "$(node_dir "$1")"
+  local node=$1 network remains=$LAB_DIR/nodes/.$1
+  [[ -d $(node_dir "$node") ]] || return 0
+  # The other nodes fence this one, which must not boot it again.
+  node_unplug "$node"
+  # The kernel would remove the cables only some time after the namespace, and the next node could not get its own.
+  for network in "${NETWORKS[@]}"; do
+    ip -n "$(admin_ns)" link delete "$(port_of "$node" "$network")" 2>/dev/null || true
+  done
+  node_remove "$node" || return
+  # A fence device can create files in the directory for as long as it has its name.
+  mv --no-target-directory "$(node_dir "$node")" "$remains"
+  rm -rf --one-file-system "$remains"
 }
 
 node_remove() {

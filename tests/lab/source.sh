@@ -37,6 +37,20 @@ source_fill() {
   printf '%s\n' "${names[*]}" >"$dir/names"
 }
 
+# A prepared node has this machine's security updates, and a package such as samba needs the exact version of an
+# installed library. So such nodes also get the packages that this machine would install.
+host_source_fill() {
+  local dir=$SYSTEMS/host-packages state
+  state="${HELPER_PACKAGES[*]} $(cksum </var/lib/dpkg/status)"
+  [[ $(cat "$dir/state" 2>/dev/null) != "$state" ]] || return 0
+  say "downloading the packages for prepared nodes to $dir"
+  mkdir -p "$dir/partial"
+  apt update
+  apt install --download-only -o "Dir::Cache::Archives=$dir" "${HELPER_PACKAGES[@]}"
+  (cd "$dir" && dpkg-scanpackages . >Packages.new 2>/dev/null && mv Packages.new Packages)
+  printf '%s\n' "$state" >"$dir/state"
+}
+
 source_start() {
   admin_listens "$SOURCE_PORT" ||
     admin_daemon "$LAB_DIR/source.log" "$SOURCE_PORT" \
@@ -45,14 +59,15 @@ source_start() {
 
 # Prepared nodes have this machine's mirrors, which they cannot reach.
 lab_source() {
-  local node
+  local node urls
   (($#)) || die "specify at least one node, for example: lab source node01 node02"
   for node in "$@"; do need_made "$node"; done
   source_start
   for node in "$@"; do
-    # shellcheck disable=SC2016 # expanded by the inner shell
-    (node_in "$node" sh -ec 'rm -f /etc/apt/sources.list.d/*; echo "deb [trusted=yes] $0 ./" >/etc/apt/sources.list' \
-      "$(source_url)")
+    urls=("$(source_url)")
+    [[ $(<"$(node_dir "$node")/lower") != / ]] || urls+=("${urls[0]%/*}/host-packages")
+    printf 'deb [trusted=yes] %s ./\n' "${urls[@]}" |
+      node_in "$node" sh -ec 'rm -f /etc/apt/sources.list.d/*; cat >/etc/apt/sources.list'
   done
 }
 

@@ -24,6 +24,7 @@ systems_install() {
   system_install "$(prepared_system)" udev "${names[@]}"
   system_install "$(bare_system)" "${BARE_PACKAGES[@]}"
   source_fill
+  [[ $(prepared_system) != / ]] || host_source_fill
 }
 
 # Only a benchmark needs this system, so it is installed when it is first used.
