@@ -3,9 +3,9 @@
 use std::thread::sleep;
 use std::time::Duration;
 
-use crate::lab::harness::{Lab, Release, report};
-use crate::lab::timing::failover::{NODES, SERVICE, STEADY_TIME, VIP};
-use crate::lab::timing::lockstep::cluster::{Cluster, WITHOUT_LOCKSTEP};
+use crate::lab::harness::{Lab, Release};
+use crate::lab::timing::failover::{NODES, SERVICE, STEADY_TIME};
+use crate::lab::timing::lockstep::cluster::Cluster;
 use crate::lab::timing::lockstep::double_faults::cut_active_node_after;
 use crate::lab::timing::lockstep::faults::Fault;
 use crate::lab::timing::lockstep::sessions::survive;
@@ -141,33 +141,6 @@ fn a_node_that_is_cut_off_from_the_dc_does_not_write_alone() {
         cut.repair(lab, active);
     }
     cluster.assert_intact(client);
-}
-
-/// The median of three runs of `pgbench`, in transactions per second.
-fn throughput(lab: &Lab) -> f64 {
-    let run = |_| {
-        let output = lab.run(&["admin", "pgbench", "-h", VIP, "-U", "postgres", "-c", "8", "-T", "15", "postgres"]);
-        let line = output.exits(0).stdout.lines().find_map(|line| line.strip_prefix("tps = "));
-        line.and_then(|line| line.split(' ').next()?.parse::<f64>().ok()).expect("pgbench prints its result")
-    };
-    let mut results = [0, 1, 2].map(run);
-    results.sort_by(f64::total_cmp);
-    results[1]
-}
-
-/// Reports the throughput of one cluster without lockstep and with it.
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn throughput_before_and_after_the_move_to_lockstep() {
-    let lab = Lab::up(&NODES);
-    lab.apply(&lab.spec_from(Cluster::SPEC, &[WITHOUT_LOCKSTEP])).exits(0);
-    lab.run(&["admin", "pgbench", "-h", VIP, "-U", "postgres", "-i", "-q", "-s", "8", "postgres"]).exits(0);
-    let without = throughput(&lab);
-
-    let cluster = Cluster::deploy_on(lab);
-    cluster.wait_until_resynced();
-    let with = throughput(&cluster.lab);
-    report(&format!("{without:.0} transactions a second without lockstep, {with:.0} with it: {:.2}", with / without));
 }
 
 #[test]
