@@ -1,5 +1,7 @@
-//! Causes faults on a volume with an arbiter, while the database client and the witness write.
-//! `tests/soak/images` repeats them with an image.
+//! Causes faults on a volume with an arbiter, while the database client writes.
+//!
+//! An image must keep all that the witness has synced. On a plain volume, `GlusterFS` can leave old names behind, so the
+//! witness does not run there, and the steps in `docs/failures.md` must repair the bricks.
 
 use std::thread::sleep;
 use std::time::Duration;
@@ -12,32 +14,61 @@ use crate::lab::timing::lockstep::faults::Fault::{
     self, Blackout, BrickDies, DiskStalls, PowerCut, RootIsFull, VolumeIsFull,
 };
 
-/// Without an image, this fails if the witness uses an old name that a heal has left behind. See `docs/failures.md`.
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn faults_of_bricks_and_nodes_lose_nothing_and_a_repair_leaves_equal_bricks() {
-    series(&[BrickDies, BrickDies, DiskStalls, RootIsFull, PowerCut, Blackout]);
+const FAULTS: [Fault; 6] = [BrickDies, BrickDies, DiskStalls, RootIsFull, PowerCut, Blackout];
+const IMAGE: (&str, &str) = ("    path: /gldata00\n", "    path: /gldata00\n    image: {size: 1GiB}\n");
+
+#[derive(Clone, Copy, PartialEq)]
+enum Storage {
+    Image,
+    Plain,
 }
 
-/// Without an image, this fails if the volume fills up during a rename, which leaves both names. See `docs/failures.md`.
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn full_bricks_leave_no_change_half_done() {
-    series(&[VolumeIsFull]);
+fn an_image_loses_nothing_in_faults_of_bricks_and_nodes() {
+    series(Storage::Image, &FAULTS);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_full_image_leaves_no_change_half_done() {
+    series(Storage::Image, &[VolumeIsFull]);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn the_documented_steps_repair_a_plain_volume_after_faults_of_bricks_and_nodes() {
+    series(Storage::Plain, &FAULTS);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn the_documented_steps_repair_a_plain_volume_after_its_bricks_were_full() {
+    series(Storage::Plain, &[VolumeIsFull]);
 }
 
 /// An arbiter covers one fault at a time, so each round ends with a healed volume. The healer of `GlusterFS` alone can
 /// leave differences, so the round also takes the steps in `docs/failures.md`.
-fn series(faults: &[Fault]) {
-    let cluster = TunedCluster::with_arbiter(Release::Bookworm);
+fn series(storage: Storage, faults: &[Fault]) {
+    let is_plain = storage == Storage::Plain;
+    let edits: &[(&str, &str)] = if is_plain { &[] } else { &[IMAGE] };
+    let cluster = TunedCluster::with_arbiter_and(Release::Bookworm, edits);
     let (lab, mut dice) = (&cluster.lab, Dice(seed()));
-    let client = Client::start_with_witness(lab, VIP);
+    let client = if is_plain { Client::start(lab, VIP) } else { Client::start_with_witness(lab, VIP) };
     let victim = dice.pick(&NODES);
     for (number, &fault) in (1..).zip(faults) {
         sleep(STEADY_TIME);
         let node = if fault == VolumeIsFull { "node01" } else { victim };
         announce(number, &format!("{fault:?} on {node}"));
+        // A file that loses two names in one outage can keep one of them on the healed brick.
+        let (loses_names, folder) = (is_plain && fault == BrickDies, format!("names{number}"));
+        if loses_names {
+            lab.sh("node01", &format!("cd /gldata00 && mkdir {folder} && cd {folder} && echo kept >one && ln one two"));
+        }
         fault.cause(lab, node);
+        if loses_names {
+            lab.sh("node01", &format!("cd /gldata00/{folder} && mv one new && rm two"));
+        }
         // A node that boots before the others have noticed its loss is fenced later, in the middle of `apply`.
         if fault == PowerCut {
             lab.wait_until_fenced("node03", node);
@@ -47,7 +78,7 @@ fn series(faults: &[Fault]) {
         lab.boot_all();
         fault.repair(lab, node);
         // A brick frees the space of a deleted file in the background. An image keeps its size.
-        for node in NODES.into_iter().filter(|_| std::env::var_os("BRICKLAYER_LAB_IMAGE").is_none()) {
+        for node in NODES.into_iter().filter(|_| is_plain) {
             let has_room = "[ $(df --output=pcent /glvol00 | tr -dc 0-9) -lt 50 ]";
             lab.wait_until_within(Duration::from_secs(180), node, has_room);
         }
@@ -60,6 +91,11 @@ fn series(faults: &[Fault]) {
         // The self-heal daemon removes the leftovers of one pass in its next, which it would start only after minutes.
         let heal = || !lab.gluster("volume heal data00").is_empty();
         assert!(lab.compare_bricks(NODES, &[], heal) && lab.compare_bricks(["node01", "node03"], &["--no-data"], heal));
+        if loses_names {
+            for node in NODES {
+                assert_eq!(lab.sh(node, &format!("cd /glvol00/brick/{folder} && ls && cat new")), "new\nkept\n");
+            }
+        }
         lab.assert_witness_runs();
     }
     client.stop().assert_no_rows_lost(lab, VIP);

@@ -27,6 +27,11 @@ impl TunedCluster {
 
     /// All nodes also mount a second volume through systemd.
     pub fn with_arbiter(release: Release) -> Self {
+        Self::with_arbiter_and(release, &[])
+    }
+
+    /// Like [`Self::with_arbiter`], with further edits of the spec.
+    pub fn with_arbiter_and(release: Release, further: &[(&str, &str)]) -> Self {
         let node = "  node03: {id: 3, addresses: {management: 192.168.8.13, cluster: node03h, storage: node03m}}";
         let files =
             "  files: {replica: 3, bricks: [node01:/glvol00/files, node02:/glvol00/files, node03:/glvol00/files]}";
@@ -38,7 +43,7 @@ impl TunedCluster {
             ("\nmounts:\n", "\nmounts:\n  files: {volume: files, path: /files}\n"),
             ("plugs: {", "plugs: {node03: RHCSvm03-gluster, "),
         ];
-        Self::deploy(release, &["node01", "node02", "node03"], &edits)
+        Self::deploy(release, &["node01", "node02", "node03"], &[&edits[..], further].concat())
     }
 
     pub fn deploy(release: Release, nodes: &'static [&'static str], edits: &[(&str, &str)]) -> Self {
