@@ -1,8 +1,8 @@
 //! Tests a two-node cluster with a quorum device: a host outside of the cluster that gives its vote to one of the
 //! nodes. A real corosync-qnetd runs on the admin host.
 
-use crate::lab::functional::membership::{NODES, cluster_spec, wait_until_members_online};
 use crate::lab::harness::Lab;
+use crate::lab::soak::variations::membership::{NODES, cluster_spec, wait_until_members_online};
 
 /// The spec of a two-node cluster with a quorum device. `tls` is the device's TLS setting.
 pub fn spec_with_device(lab: &Lab, tls: &str) -> String {

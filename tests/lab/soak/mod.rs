@@ -37,7 +37,7 @@ mod shapes;
 mod supervisor;
 mod update;
 mod upgrade;
-mod variations;
+pub mod variations;
 mod verify;
 mod volume_features;
 mod walkthrough;

@@ -2,9 +2,9 @@
 //! TLS. `tests/soak/shapes` runs them.
 
 use crate::lab::functional::add_bricks::{FILL, SUMS};
-use crate::lab::functional::membership::NODES;
 use crate::lab::functional::quorum_device::{assert_three_votes, spec_with_device, start_times};
 use crate::lab::harness::{Lab, report};
+use crate::lab::soak::variations::membership::NODES;
 
 const ONE_SET: &str = "\
 volumes:

@@ -1,35 +1,18 @@
-//! Tests both outcomes of the fencing race in a network partition: the node that runs the service wins, or is fenced.
+//! Tests a network partition in which the node that runs the service is fenced. `soak/variations` lets it win.
 
 use std::thread::sleep;
 
 use crate::lab::harness::Lab;
 use crate::lab::timing::failover::{SERVICE, VIP, deploy};
-use crate::lab::timing::partition_safety::{
-    OBSERVATION_TIME, database_start_time, end_hang_of_fencing, partition_under_load, reconnect,
-};
+use crate::lab::timing::partition_safety::{OBSERVATION_TIME, end_hang_of_fencing, partition_under_load, reconnect};
 
 /// Asserts that a fenced node boots, but neither starts the service nor fences the node that it cannot reach.
 #[track_caller]
-fn assert_waits_alone(lab: &Lab, node: &str, other: &str) {
+pub fn assert_waits_alone(lab: &Lab, node: &str, other: &str) {
     lab.wait_until_booted(node);
     lab.assert_never_two_owners(|| sleep(OBSERVATION_TIME));
     assert!(!lab.can_write_to_volume(node), "{node} can write to the volume although it cannot reach the other node");
     assert_eq!(lab.owner(other, SERVICE).as_deref(), Some(other));
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn in_a_partition_the_active_node_wins_the_fencing_race_and_keeps_its_service() {
-    let (lab, spec) = deploy(&[]);
-    let since = database_start_time(&lab);
-    let log = partition_under_load(&lab, "node01", |_| lab.wait_until_fenced("node01", "node02"));
-    log.assert_no_rows_lost(&lab, VIP);
-    assert_eq!(log.sessions(), 1, "the client has lost its session");
-    assert_waits_alone(&lab, "node02", "node01");
-    reconnect(&lab, &spec, "node01");
-    assert_eq!(database_start_time(&lab), since);
-    log.assert_no_rows_lost(&lab, VIP);
-    lab.keep_for_next_test();
 }
 
 #[test]

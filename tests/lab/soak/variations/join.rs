@@ -2,8 +2,8 @@
 
 use std::time::Instant;
 
-use crate::lab::functional::membership::{NODES, assert_members, cluster_spec};
 use crate::lab::harness::{Lab, report};
+use crate::lab::soak::variations::membership::{NODES, assert_members, cluster_spec};
 
 /// Leaves a file on a brick as a power cut during a write does: no replica blames the other, but the file needs a heal.
 const MARK_AS_BEING_WRITTEN: &str = "\

@@ -1,8 +1,16 @@
-//! Variations of what the gate tests on real nodes: an installation, a node that is off, two faults, and `watch`.
+//! Variations of what the gate tests on real nodes: other shapes, faults and interruptions.
 
+mod checkpoints;
+mod drift;
+mod etc_hosts;
+mod fencing_race;
 mod install_glusterfs;
 mod join;
 mod killed_watch;
 mod lost_files;
+pub mod membership;
 mod node_off;
+mod signals;
 mod two_faults;
+mod unreachable;
+mod volume_types;
