@@ -26,7 +26,7 @@ lab_packages() {
     without_starting apt install "${missing[@]}"
     units_disable "${missing[@]}"
   fi
-  systems_install
+  systems_install "$@"
 }
 
 apt() {

@@ -15,6 +15,7 @@ prepared_system() {
   [[ -n $LAB_RELEASE ]] && printf '%s/%s' "$SYSTEMS" "$LAB_RELEASE" || printf '/'
 }
 
+# systems_install [--prepared]
 systems_install() {
   local names
   mkdir -p "$SYSTEMS"
@@ -22,6 +23,7 @@ systems_install() {
   flock 7
   mapfile -t names < <(cluster_packages)
   system_install "$(prepared_system)" udev "${names[@]}"
+  [[ ${1-} != --prepared ]] || return 0
   system_install "$(bare_system)" "${BARE_PACKAGES[@]}"
   source_fill
   [[ $(prepared_system) != / ]] || host_source_fill

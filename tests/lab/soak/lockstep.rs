@@ -145,7 +145,13 @@ fn a_node_that_is_cut_off_from_the_dc_does_not_write_alone() {
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_running_service_on_debian_13_moves_to_lockstep_without_a_restart() {
+fn a_running_service_moves_to_lockstep_fails_over_and_leaves_it() {
+    takeover::move_to_lockstep_and_back(Release::Bookworm);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_running_service_on_debian_13_moves_to_lockstep_fails_over_and_leaves_it() {
     takeover::move_to_lockstep_and_back(Release::Trixie);
 }
 

@@ -16,10 +16,13 @@ local='src 127.0.0.1 and dport = 24007'
 ss -HtK \"$local\" >/dev/null; sleep 4
 ! ss -Htnp state established \"$local\" | grep \"pid=$(pgrep -f '^/usr/sbin/glusterfs .* /gldata00$'),\"";
 
+fn plain(lab: &Lab) -> String {
+    lab.spec_from(Cluster::SPEC, &[WITHOUT_LOCKSTEP])
+}
+
 /// Moves the service of a new cluster to lockstep, and causes faults while it still uses the old mount.
-pub fn move_to_lockstep_and_back(release: Release) {
+fn move_to_lockstep(release: Release) -> Cluster {
     let lab = Lab::up_with(release, &NODES);
-    let plain = |lab: &Lab| lab.spec_from(Cluster::SPEC, &[WITHOUT_LOCKSTEP]);
     lab.apply(&plain(&lab)).exits(0);
     let cluster = Cluster { spec: lab.spec_from(Cluster::SPEC, &[]), lab };
     let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
@@ -40,7 +43,13 @@ pub fn move_to_lockstep_and_back(release: Release) {
     let log = client.stop();
     log.assert_no_rows_lost(lab, VIP);
     log.assert_undisturbed();
+    cluster
+}
 
+/// Continues with a failover from the old mount, leaves lockstep, and enters it again.
+pub fn move_to_lockstep_and_back(release: Release) {
+    let cluster = move_to_lockstep(release);
+    let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
     let client = cluster.start_client();
     Fault::BrickIsReset.cause(lab, standby);
     sleep(Duration::from_millis(800));
@@ -61,8 +70,9 @@ pub fn move_to_lockstep_and_back(release: Release) {
     client.stop().assert_no_rows_lost(lab, VIP);
 }
 
+/// This is the only test of the gate on Debian 13.
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_running_service_moves_to_lockstep_without_a_restart_and_is_safe_from_then_on() {
-    move_to_lockstep_and_back(Release::Bookworm);
+fn a_running_service_on_debian_13_moves_to_lockstep_without_a_restart() {
+    move_to_lockstep(Release::Trixie);
 }
