@@ -7,6 +7,7 @@ use crate::model::{Allow, Facts, Intent, NodeFailure, Plan, Report, Request, Sta
 use crate::observed::PlanContext;
 use crate::run::observe::observe;
 use crate::simulation::harness::{self, ApplyOptions, RecordingTransport, WorldClock, with_paused_clock};
+use crate::simulation::scenario::SharedResults;
 use crate::simulation::{cluster_gen, node};
 use crate::transport::simulated::{Machine, Node, Schedule, Simulated, World};
 use crate::view::{self, TextStyle, plan_text};
@@ -52,12 +53,15 @@ impl Cluster {
         Self { text: text.to_owned(), spec, sim: Simulated::new(world) }
     }
 
-    #[track_caller]
+    /// A copy of the cluster with this spec. Each spec is deployed only once.
     pub fn deployed(text: &str) -> Self {
-        let cluster = Self::blank(text);
-        cluster.converge();
-        cluster.pass(30);
-        cluster
+        static DEPLOYED: SharedResults<String, Cluster> = SharedResults::new();
+        DEPLOYED.get_or_run(text.to_owned(), || {
+            let cluster = Self::blank(text);
+            cluster.converge();
+            cluster.pass(30);
+            cluster
+        })
     }
 
     /// Replaces a part of the spec.

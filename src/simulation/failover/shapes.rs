@@ -1,7 +1,5 @@
 //! The kinds of clusters that the failover tests deploy.
 
-use std::sync::OnceLock;
-
 use super::cluster::Cluster;
 use crate::model::NodeFailure::{self, Crash, PulledPlug};
 
@@ -60,11 +58,8 @@ services:
 ";
 
 impl Shape {
-    /// A copy of the cluster with this shape. Each shape is deployed only once.
     pub fn deployed(self) -> Cluster {
-        static DEPLOYED: [OnceLock<Cluster>; SHAPES.len()] = [const { OnceLock::new() }; SHAPES.len()];
-        let index = SHAPES.iter().position(|(shape, _)| *shape == self).expect("`SHAPES` lists the shape");
-        DEPLOYED[index].get_or_init(|| Cluster::deployed(&self.text())).clone()
+        Cluster::deployed(&self.text())
     }
 
     pub fn text(self) -> String {

@@ -24,8 +24,7 @@ fn with_tls(shape: Shape, value: &str) -> String {
 }
 
 fn encrypted() -> Cluster {
-    static DEPLOYED: std::sync::OnceLock<Cluster> = std::sync::OnceLock::new();
-    DEPLOYED.get_or_init(|| Cluster::deployed(&with_tls(PAIR, "true"))).clone()
+    Cluster::deployed(&with_tls(PAIR, "true"))
 }
 
 #[track_caller]

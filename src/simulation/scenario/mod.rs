@@ -23,7 +23,7 @@ use crate::run::observe::observe;
 use crate::transport::simulated::{Fault, Node, Schedule, Simulated, TraceEntry, World};
 use lasting_effects::LastingEffects;
 pub use pacemaker_scenarios::NewCluster;
-use shared_results::SharedResults;
+pub(super) use shared_results::SharedResults;
 pub use single_faults::SingleFault;
 
 /// The most `apply` runs with injected faults that a test makes before its final, fault-free run.
