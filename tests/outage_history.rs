@@ -44,6 +44,7 @@ fn history_covers_a_power_cut_from_the_failure_to_the_recovery() {
 }
 
 #[test]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn history_covers_outages_that_no_node_was_left_to_report() {
     for seconds_between in [0, 20] {
         let folder = tempfile::tempdir().expect("a temporary folder");

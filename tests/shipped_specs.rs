@@ -7,6 +7,7 @@ use std::path::Path;
 use crate::binary::{run, stdout_on_one_line};
 
 #[test]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn every_shipped_spec_can_be_applied() {
     let specs = Path::new(env!("CARGO_MANIFEST_DIR")).join("specs");
     let folder = tempfile::tempdir().unwrap();

@@ -296,6 +296,7 @@ fn lose(cluster: &Cluster, name: &str) {
 }
 
 #[test]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn a_node_with_a_brick_is_retired_in_one_run_alive_or_dead() {
     for (from, to) in [
         ("replica: 3, arbiter: 1 | 1a 2a 3a", "replica: 2 | 1a 2a"),
@@ -325,6 +326,7 @@ fn the_brick_of_a_retired_node_moves_in_several_operations() {
 }
 
 #[test]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn a_lost_brick_stays_if_the_others_may_lack_writes() {
     for (from, to, resources, reason) in [
         (

@@ -8,7 +8,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The hint in test failures that says how to regenerate the documentation.
-const RENEW: &str = "To renew the documentation, run:\n  RENEW_DOCS=1 cargo test --test integration docs::";
+const RENEW: &str =
+    "To renew the documentation, run:\n  RENEW_DOCS=1 cargo test --test integration docs:: -- --include-ignored";
 
 fn renews() -> bool {
     std::env::var_os("RENEW_DOCS").is_some()

@@ -228,13 +228,27 @@ fn check(page: &Path) -> Vec<String> {
     problems
 }
 
-#[test]
-fn all_commands_in_the_documentation_work_and_print_what_it_shows() {
-    // The other pages in the root folder are for developers.
-    let is_for_users = |page: &PathBuf| page.starts_with(root().join("docs")) || page.ends_with("README.md");
+fn assert_pages_work(pages: impl Iterator<Item = PathBuf>) {
     // A simulated cluster follows real time, so pages that competed for the processors would see a fenced node return.
-    let problems: Vec<String> = pages().into_iter().filter(is_for_users).flat_map(|page| check(&page)).collect();
+    let problems: Vec<String> = pages.flat_map(|page| check(&page)).collect();
     assert!(problems.is_empty(), "{}\n\n{}", problems.join("\n\n"), super::RENEW);
+}
+
+fn first_pages() -> [PathBuf; 2] {
+    ["README.md", "docs/tutorial.md"].map(|name| root().join(name))
+}
+
+#[test]
+fn all_commands_in_the_readme_and_the_tutorial_work_and_print_what_they_show() {
+    assert_pages_work(first_pages().into_iter());
+}
+
+#[test]
+#[ignore = "a sweep; `tests/gate` runs it"]
+fn all_commands_in_the_other_pages_work_and_print_what_they_show() {
+    // The pages in the root folder, except for the README, are for developers.
+    let is_other = |page: &PathBuf| page.starts_with(root().join("docs")) && !first_pages().contains(page);
+    assert_pages_work(pages().into_iter().filter(is_other));
 }
 
 #[test]

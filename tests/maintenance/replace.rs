@@ -73,6 +73,7 @@ pub(super) fn spec_with_shape(nodes: usize, shape: &str) -> String {
 }
 
 #[test]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn node_replace_heals_any_brick_of_arbiter_and_dispersed_volumes() {
     let cases = [
         (3, "replica: 3, arbiter: 1", "node02"),

@@ -38,6 +38,7 @@ fn assert_moved_from(cluster: &Cluster, old: &str) {
 }
 
 #[test]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn nothing_keeps_the_old_storage_address() {
     for shape in [PAIR, Shape(Layout::Pair { lockstep: false }, Fencing::Hypervisor), THREE] {
         let cluster = with_new_address(shape.deployed());

@@ -117,6 +117,7 @@ fn no_loss_on_a_node_with_a_heal_gate_waits_for_a_boot() {
 }
 
 #[test]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn settings_of_sbd_that_would_fail_at_the_next_boot_are_reported() {
     let cases = [
         ("SBD_WATCHDOG_DEV=/dev/watchdog7", "the missing watchdog"),

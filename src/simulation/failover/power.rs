@@ -146,6 +146,7 @@ fn an_interrupted_stop_or_start_can_be_continued_or_cancelled_also_after_a_power
 }
 
 #[test]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn the_bricks_stop_only_after_the_heal() {
     for shape in [PAIR, THREE] {
         let cluster = shape.deployed();

@@ -10,6 +10,7 @@ fn template(name: &str) -> String {
 }
 
 #[test]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn each_template_deploys_and_fails_over() {
     for name in templates::names() {
         let cluster = Cluster::deployed(&template(name));
@@ -19,6 +20,7 @@ fn each_template_deploys_and_fails_over() {
 }
 
 #[test]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn a_service_whose_lines_are_deleted_keeps_its_users_and_secrets() {
     for name in ["samba", "container", "mariadb"] {
         let text = template(name);
@@ -57,6 +59,7 @@ fn a_container_cannot_fail_over_to_a_node_without_a_path_that_it_reads() {
 }
 
 #[test]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn a_new_machine_gets_all_that_the_service_needs() {
     for name in ["samba", "container"] {
         let cluster = Cluster::deployed(&template(name));

@@ -55,6 +55,7 @@ fn a_dependent_restarts_after_each_interruption_of_its_database() {
 }
 
 #[test]
+#[ignore = "a sweep; `tests/gate` runs it"]
 fn nothing_waits_for_a_service_whose_dependency_is_disabled() {
     for keys in ["after: [db]", "with: db"] {
         let cluster = deployed(keys);
