@@ -74,14 +74,19 @@ fn with_an_arbiter_a_node_that_is_put_back_to_a_snapshot_is_repaired() {
     let cluster = TunedCluster::with_arbiter(Release::Bookworm);
     let lab = &cluster.lab;
     lab.sh("node01", "cd /gldata00 && echo old | tee changed deleted moved && sync changed deleted moved .");
-    lab.run(&["snapshot", "node02"]).exits(0);
-    lab.boot_all();
-    cluster.run("apply --yes").exits(0);
+    // Both commands cut the power. A node that boots before it is fenced would be lost again during `apply`.
+    let restart_node02 = |command| {
+        let last_fencing = "stonith_admin --last node02";
+        lab.sh("node01", &format!("{last_fencing} >/run/fenced || :"));
+        lab.run(&[command, "node02"]).exits(0);
+        lab.wait_until("node01", &format!("{last_fencing} | grep 'fenced at' | grep -vxFf /run/fenced"));
+        lab.boot_all();
+        cluster.run("apply --yes").exits(0);
+    };
+    restart_node02("snapshot");
     lab.sh("node01", "cd /gldata00 && echo new | tee changed added && rm deleted && mv moved renamed");
     cluster.run(&format!("service disable {SERVICE}")).exits(0);
-    lab.run(&["restore", "node02"]).exits(0);
-    lab.boot_all();
-    cluster.run("apply --yes").exits(0);
+    restart_node02("restore");
 
     cluster.run("volume verify data00").exits(2).prints("/changed");
     assert!((0..3).any(|_| cluster.run("volume verify data00 --repair --from node01").code == 0));
