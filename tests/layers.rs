@@ -150,6 +150,7 @@ fn generic_code_does_not_use_postgresql() {
     let others = [
         "src/desired/resources/mod.rs",
         "src/features/mod.rs",
+        "src/features/installations.rs",
         "src/features/rgmanager/export/elements.rs",
         "src/features/supervisor/mod.rs",
     ];

@@ -35,26 +35,30 @@ pub(crate) trait DatabaseFiles {
     fn age_command(&self, data_dir: &str) -> String;
 }
 
-/// Returns a resource through the trait `Part`, if it is a database.
-pub(crate) struct DatabaseAs<Part: ?Sized>(pub(crate) fn(&Resource) -> Option<&Part>);
+/// A trait for databases, as its object type. `src/features/mod.rs` implements this for each of them.
+pub(crate) trait DatabasePart: 'static {
+    fn of(resource: &Resource) -> Option<&Self>;
+}
+
+impl Resource {
+    pub(crate) fn as_database<Part: DatabasePart + ?Sized>(&self) -> Option<&Part> {
+        Part::of(self)
+    }
+}
 
 impl Spec {
-    pub(crate) fn as_database<'a, Part: ?Sized + 'static>(&self, resource: &'a Resource) -> Option<&'a Part> {
-        self.features.get::<DatabaseAs<Part>>().0(resource)
-    }
-
     /// The database of a service that is not to be removed. A service has at most one.
-    pub(crate) fn database<Part: ?Sized + 'static>(&self, name: &ServiceName) -> Option<&Part> {
+    pub(crate) fn database<Part: DatabasePart + ?Sized>(&self, name: &ServiceName) -> Option<&Part> {
         let service = self.services.get(name).filter(|service| service.state != Some(ServiceState::Absent))?;
-        service.resources.iter().find_map(|resource| self.as_database(resource))
+        service.resources.iter().find_map(Part::of)
     }
 
-    pub(crate) fn databases<Part: ?Sized + 'static>(&self) -> impl Iterator<Item = (&ServiceName, &Part)> {
+    pub(crate) fn databases<Part: DatabasePart + ?Sized>(&self) -> impl Iterator<Item = (&ServiceName, &Part)> {
         self.services.keys().filter_map(|name| Some((name, self.database(name)?)))
     }
 
     /// The databases that `node` may run.
-    pub(crate) fn databases_on<Part: ?Sized + 'static>(
+    pub(crate) fn databases_on<Part: DatabasePart + ?Sized>(
         &self,
         node: &NodeName,
     ) -> impl Iterator<Item = (&ServiceName, &Part)> {

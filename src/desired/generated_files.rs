@@ -3,6 +3,7 @@
 use super::Spec;
 use super::resources::files::ProgramFiles;
 use super::rules::services::ServiceResource;
+use crate::model::Roles;
 
 pub(crate) trait GeneratedFiles: Sync {
     /// The unit, the configuration and the secrets of a resource of its type.
@@ -15,7 +16,7 @@ impl ServiceResource<'_> {
     /// The files that the spec lists, and those that follow from its other keys. An omitted service has lost its
     /// secrets, so its files stay as they are.
     pub(crate) fn files(&self, spec: &Spec) -> ProgramFiles {
-        let features = spec.features.get::<FileGenerators>().0.iter().filter(|_| !self.service.is_omitted);
+        let features = FileGenerators::FILLED.0.iter().filter(|_| !self.service.is_omitted);
         features.flat_map(|it| it.files(spec, self)).chain(self.resource.settings().files().clone()).collect()
     }
 }

@@ -36,8 +36,8 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::model::{
-    AccountName, BackupName, ChannelName, ClusterName, DomainName, Features, FenceDeviceName, Findings, MountName,
-    NodeName, ServiceName, VolumeName,
+    AccountName, BackupName, ChannelName, ClusterName, DomainName, FenceDeviceName, Findings, MountName, NodeName,
+    ServiceName, VolumeName,
 };
 use format::reader::SectionReader;
 use sections::absent::OrAbsent;
@@ -163,14 +163,11 @@ pub struct Spec {
     /// The objects with `state: absent`.
     #[serde(skip)]
     pub absent: Absent,
-    /// The features that check, plan and report this spec.
-    #[serde(skip)]
-    pub(crate) features: Features,
 }
 
 impl Spec {
     /// Creates a spec with empty sections, for `import` to fill in.
-    pub(crate) fn new(cluster: ClusterName, transport: TransportSpec, features: Features) -> Self {
+    pub(crate) fn new(cluster: ClusterName, transport: TransportSpec) -> Self {
         Self {
             api_version: ApiVersion::V1,
             cluster,
@@ -195,12 +192,11 @@ impl Spec {
             notify: BTreeMap::new(),
             exceptions: BTreeMap::new(),
             absent: Absent::default(),
-            features,
         }
     }
 
     /// Reads all sections. Placeholders replace invalid nodes and volumes, so that references to them are valid.
-    pub(crate) fn read(reader: &mut impl SectionReader, features: Features) -> Self {
+    pub(crate) fn read(reader: &mut impl SectionReader) -> Self {
         let absent = Absent::read(reader);
         let mut spec = Self {
             api_version: reader.required("apiVersion", "write `apiVersion: bricklayer/v1`").unwrap_or(ApiVersion::V1),
@@ -226,7 +222,6 @@ impl Spec {
             notify: reader.objects("notify", None),
             exceptions: reader.optional("exceptions").unwrap_or_default(),
             absent,
-            features,
         };
         spec.drop_absent_nodes();
         spec

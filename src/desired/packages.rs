@@ -36,8 +36,8 @@ pub(crate) fn needed<'a>(spec: &'a Spec, node: &NodeName, facts: &NodeFacts) -> 
         packages.extend(gluster_needed(spec, node, facts.family));
     }
     let here = spec.present_services().filter(|(_, service)| spec.eligible_nodes(service).contains(&node));
-    packages.extend(here.flat_map(|(_, service)| servers(spec, service, facts)));
-    let of_features = SpecRoles::of(spec).packages.iter().flat_map(|feature| feature.packages(spec, node, facts));
+    packages.extend(here.flat_map(|(_, service)| servers(service, facts)));
+    let of_features = SpecRoles::get().packages.iter().flat_map(|feature| feature.packages(spec, node, facts));
     for package in programs_needed(spec, node, facts).into_iter().chain(of_features.map(|it| it as &str)) {
         if !packages.contains(&package) {
             packages.push(package);
@@ -63,7 +63,7 @@ pub(crate) fn programs_needed<'a>(spec: &'a Spec, node: &NodeName, facts: &NodeF
 pub(crate) fn of_service<'a>(spec: &'a Spec, service: &'a Service, facts: &NodeFacts) -> impl Iterator<Item = &'a str> {
     let helpers = service.resources.iter().flat_map(|resource| resource.settings().helpers());
     let mut all: BTreeSet<&str> = helpers.filter_map(|helper| helper.package(facts)).collect();
-    all.extend(resource_agents(facts).iter().copied().chain(servers(spec, service, facts)));
+    all.extend(resource_agents(facts).iter().copied().chain(servers(service, facts)));
     all.extend(service.resources.iter().flat_map(listed));
     all.extend(service.volumes(spec).filter_map(|_| gluster_client(facts.family)));
     let is_supported = facts.family != Family::Other;
@@ -87,11 +87,11 @@ fn helpers_used(spec: &Spec) -> impl Iterator<Item = Helper> {
     of_gluster.into_iter().chain(of_resources).chain(of_fencing)
 }
 
-fn servers<'a>(spec: &Spec, service: &'a Service, facts: &NodeFacts) -> Vec<&'a str> {
+fn servers<'a>(service: &'a Service, facts: &NodeFacts) -> Vec<&'a str> {
     service
         .resources
         .iter()
-        .filter_map(|resource| spec.as_database::<dyn DatabaseFiles>(resource)?.package(facts))
+        .filter_map(|resource| resource.as_database::<dyn DatabaseFiles>()?.package(facts))
         .collect()
 }
 
@@ -106,7 +106,7 @@ pub(crate) fn listed_in(spec: &Spec) -> impl Iterator<Item = &str> {
 
 /// All packages that any node may need. Each node is asked for all of them in one query.
 pub(crate) fn candidates(spec: &Spec) -> Vec<&str> {
-    let of_features = SpecRoles::of(spec).packages.iter().flat_map(|feature| feature.package_candidates(spec));
+    let of_features = SpecRoles::get().packages.iter().flat_map(|feature| feature.package_candidates(spec));
     let of_databases: BTreeSet<&str> =
         spec.databases::<dyn DatabaseFiles>().flat_map(|(_, it)| it.package_candidates()).collect();
     let all = GLUSTER.iter().copied().chain(pacemaker_candidates(spec)).chain(of_databases).chain(of_features);

@@ -1,6 +1,7 @@
 //! What features add to a spec.
 
 use super::Spec;
+use crate::model::Roles;
 use crate::model::{Findings, NodeName};
 use crate::tools::node::NodeFacts;
 
@@ -12,9 +13,15 @@ pub(crate) struct SpecRoles {
     pub(crate) daemons: &'static [&'static dyn Daemons],
 }
 
+// Only one feature plays each role of these, so the layers call it directly. Its folder has the implementations.
+pub(crate) struct Lockstep;
+pub(crate) struct Dependencies;
+pub(crate) struct VolumeAccess;
+pub(crate) struct Watchdogs;
+
 impl SpecRoles {
-    pub(crate) fn of(spec: &Spec) -> &'static Self {
-        spec.features.get()
+    pub(crate) fn get() -> &'static Self {
+        Self::FILLED
     }
 }
 

@@ -7,7 +7,15 @@ use super::writes::{Burst, NumberRange};
 use crate::desired::{Resource, Service};
 use crate::model::{Command, NodeName, Output, Program, Query, ReadError, Script, ServiceName, script};
 use crate::observed::PlanContext;
+use crate::tools::node::installation::Installation;
 use crate::tools::{rows, succeeded};
+
+pub(crate) const INSTALLATION: Installation = Installation {
+    purpose: "the [client of a drill](drill.md#the-client), until the drill ends",
+    units: &["bricklayer-drill.service"],
+    state: &["/var/lib/bricklayer/drill"],
+    ..Installation::NOTHING
+};
 
 const DRILL: Script = script!("drill", "../tools/node/put.sh", "scripts/drill.sh");
 const QUERY_DRILL: Script = script!("query-drill", "scripts/query-drill.sh");
@@ -37,7 +45,8 @@ impl NodeClient {
     }
 
     pub(super) fn command(&self, action: &str) -> Command {
-        Command::changes(Program::Script(self.program.script), self.args(action))
+        let command = Command::changes(Program::Script(self.program.script), self.args(action));
+        if action == "start" { command.with_input(include_str!("scripts/client.service")) } else { command }
     }
 
     pub(super) fn stored(&self) -> Query<Vec<NumberRange>> {

@@ -19,3 +19,5 @@ mod writes;
 pub(crate) use cleanup::clean;
 pub(crate) use nodes::{DrillEvent, DrillNodes};
 pub(crate) use runner::{Agenda, DrillRefusal};
+
+pub(crate) use client::INSTALLATION;

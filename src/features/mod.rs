@@ -1,7 +1,7 @@
 //! The features, and the roles that each of them plays.
 //!
 //! A feature uses the layers, and no layer imports a feature. A layer defines roles, which are traits without default
-//! methods, and a table for them. [`ALL`] fills these tables, and each spec gets it when it is read.
+//! methods, and a table for them. This file fills these tables.
 //!
 //! Every method is called for every spec, so it first looks up whether the spec uses the feature. A list is in the order
 //! in which a plan or a report shows its results.
@@ -14,6 +14,7 @@ mod containers;
 mod dependencies;
 mod directories;
 pub mod images;
+pub(crate) mod installations;
 pub mod ipv6;
 pub(crate) mod key_rotation;
 pub(crate) mod lockstep;
@@ -39,30 +40,27 @@ pub mod watchdog;
 
 use crate::bench::role::DatabaseBench;
 use crate::desired::Resource;
-use crate::desired::database::{DatabaseAs, DatabaseFiles};
+use crate::desired::database::{DatabaseFiles, DatabasePart};
 use crate::desired::generated_files::FileGenerators;
 use crate::desired::resources::mariadb::Mariadb;
 use crate::desired::resources::postgresql::Postgresql;
-use crate::desired::roles::SpecRoles;
+use crate::desired::roles::{Dependencies, Lockstep, SpecRoles, VolumeAccess, Watchdogs};
 use crate::drill::role::DatabaseDrill;
-use crate::model::Features;
+use crate::model::Roles;
 use crate::observed::database::{self, DatabaseState};
 use crate::observed::roles::StateRoles;
 use crate::plan::requests::RequestRoles;
 use crate::plan::roles::PlanRoles;
 use crate::plan::volumes::FollowsShapes;
 use crate::report::roles::ReportRoles;
-use access::VolumeAccess;
 use accounts::Accounts;
 use addresses::StorageAddresses;
 use backups::Backups;
 use backups::role::DatabaseBackup;
 use containers::Containers;
-use dependencies::Dependencies;
 use directories::Directories;
 use images::Images;
 use ipv6::Ipv6;
-use lockstep::roles::Lockstep;
 use mariadb::MariadbServers;
 use migration::Migrations;
 use nfs::NfsServers;
@@ -77,22 +75,18 @@ use supervisor::checks::HealthChecks;
 use tls::Encryption;
 use tls::database::DatabaseTls;
 use verify::Verifications;
-use watchdog::Watchdogs;
 
-pub(crate) static ALL: Features = Features(&[
-    &SPEC,
-    &STATE,
-    &PLAN,
-    &REQUESTS,
-    &REPORT,
-    &FileGenerators(&[&MariadbServers, &SambaServers, &NfsServers, &Containers]),
-    &DatabaseAs::<dyn DatabaseFiles>(|resource| Some(database(resource)?)),
-    &DatabaseAs::<dyn DatabaseState>(|resource| Some(database(resource)?)),
-    &DatabaseAs::<dyn DatabaseBackup>(|resource| Some(database(resource)?)),
-    &DatabaseAs::<dyn DatabaseTls>(|resource| Some(database(resource)?)),
-    &DatabaseAs::<dyn DatabaseBench>(|resource| Some(database(resource)?)),
-    &DatabaseAs::<dyn DatabaseDrill>(|resource| Some(database(resource)?)),
-]);
+macro_rules! database_parts {
+    ($($part:ident),*) => {$(
+        impl DatabasePart for dyn $part {
+            fn of(resource: &Resource) -> Option<&Self> {
+                Some(database(resource)?)
+            }
+        }
+    )*};
+}
+
+database_parts!(DatabaseFiles, DatabaseState, DatabaseBackup, DatabaseTls, DatabaseBench, DatabaseDrill);
 
 /// All that a database must implement, so that no command can treat it as plain files.
 trait DatabaseRole: DatabaseFiles + DatabaseState + DatabaseBackup + DatabaseTls + DatabaseBench + DatabaseDrill {}
@@ -116,134 +110,148 @@ fn database(resource: &Resource) -> Option<&(dyn DatabaseRole + 'static)> {
     }
 }
 
-static SPEC: SpecRoles = SpecRoles {
-    rules: &[
-        &postgresql::Servers,
-        &MariadbServers,
-        &OtherDatabases,
-        &Ipv6,
-        &Dependencies,
-        &VolumeAccess,
-        &Encryption,
-        &Watchdogs,
-        &Backups,
-        &Verifications,
-        &Migrations,
-        &Lockstep,
-        &Images,
-        &Accounts,
-        &Directories,
-        &FilesOfPrograms,
-        &HealthChecks,
-        &SambaServers,
-        &NfsServers,
-        &Containers,
-        &Notifications,
-    ],
-    set_defaults: lockstep::defaults::set_defaults,
-    packages: &[&Encryption, &Backups, &Images, &Dependencies, &Notifications],
-    daemons: &[&postgresql::Servers, &Supervisor],
-};
+impl Roles for SpecRoles {
+    const FILLED: &Self = &Self {
+        rules: &[
+            &postgresql::Servers,
+            &MariadbServers,
+            &OtherDatabases,
+            &Ipv6,
+            &Dependencies,
+            &VolumeAccess,
+            &Encryption,
+            &Watchdogs,
+            &Backups,
+            &Verifications,
+            &Migrations,
+            &Lockstep,
+            &Images,
+            &Accounts,
+            &Directories,
+            &FilesOfPrograms,
+            &HealthChecks,
+            &SambaServers,
+            &NfsServers,
+            &Containers,
+            &Notifications,
+        ],
+        set_defaults: lockstep::defaults::set_defaults,
+        packages: &[&Encryption, &Backups, &Images, &Dependencies, &Notifications],
+        daemons: &[&postgresql::Servers, &Supervisor],
+    };
+}
 
-static STATE: StateRoles = StateRoles {
-    takeover_checks: &[
-        &postgresql::Servers,
-        &VolumeAccess,
-        &Encryption,
-        &Images,
-        &Accounts,
-        &Directories,
-        &FilesOfPrograms,
-        &Containers,
-        &Dependencies,
-    ],
-    lockstep: &Lockstep,
-    dependencies: &Dependencies,
-    node_obstacles: &[
-        database::misfit,
-        program_files::state::unusable,
-        accounts::conflicts::other_owner,
-        containers::state::other_image,
-    ],
-    stage_volumes: migration::stage::apply,
-    stage_mounts: images::state::stage,
-};
+impl Roles for FileGenerators {
+    const FILLED: &Self = &Self(&[&MariadbServers, &SambaServers, &NfsServers, &Containers]);
+}
 
-static PLAN: PlanRoles = PlanRoles {
-    before_storage: &[&Accounts, &package_scratch::assess, &tls::certificates::Certificates],
-    before_manager: &[
-        &Images,
-        &postgresql::Servers,
-        &Directories,
-        &SambaServers,
-        &Containers,
-        &FilesOfPrograms,
-        &MariadbServers,
-        &OcfAgents,
-        &Ipv6,
-        &Encryption,
-        &Watchdogs,
-        &Supervisor,
-        &Dependencies,
-        &Backups,
-        &PoolUpgrade,
-        &StorageAddresses,
-    ],
-    after_manager: &[
-        &FollowsShapes(Lockstep),
-        &verify::planner::VerifyTimers,
-        &program_files::activation::assess,
-        &HealthChecks,
-        &Notifications,
-    ],
-    transitions: &[&migration::planner::assess, &retire::assess, &tls::switch::assess],
-    removal: &removal::assess,
-    other_manager: rgmanager::replace_steps,
-    cluster_checks: &[
-        &postgresql::Servers,
-        &OcfAgents,
-        &Ipv6,
-        &Encryption,
-        &Watchdogs,
-        &StorageAddresses,
-        &Images,
-        &Accounts,
-        &FilesOfPrograms,
-    ],
-    node_checks: &[&postgresql::Servers, &Ipv6],
-    install_order: &[&postgresql::Servers],
-    service_requirements: &[&OcfAgents, &Lockstep, &Images, &Accounts, &Directories, &FilesOfPrograms, &Dependencies],
-    glusterd_awaits_restart: ipv6::planner::awaits_restart,
-    access: &VolumeAccess,
-    dependencies: &Dependencies,
-    watchdog_wait: &Watchdogs,
-    lockstep: &Lockstep,
-};
+impl Roles for StateRoles {
+    const FILLED: &Self = &Self {
+        takeover_checks: &[
+            &postgresql::Servers,
+            &VolumeAccess,
+            &Encryption,
+            &Images,
+            &Accounts,
+            &Directories,
+            &FilesOfPrograms,
+            &Containers,
+            &Dependencies,
+        ],
+        node_obstacles: &[
+            database::misfit,
+            program_files::state::unusable,
+            accounts::conflicts::other_owner,
+            containers::state::other_image,
+        ],
+        stages: &[migration::stage::apply, images::state::stage],
+    };
+}
 
-static REQUESTS: RequestRoles = RequestRoles {
-    backup: |request| Box::new(backups::request::UseBackup(request)),
-    rotate: |keys| Box::new(key_rotation::RotateKeys(keys)),
-    stop_cluster: |degraded| Box::new(power::StopCluster { degraded }),
-    start_cluster: |degraded| Box::new(power::StartCluster { degraded }),
-    readdress: || Box::new(power::Readdress),
-};
+impl Roles for PlanRoles {
+    const FILLED: &Self = &Self {
+        before_storage: &[&Accounts, &package_scratch::assess, &tls::certificates::Certificates],
+        before_manager: &[
+            &Images,
+            &postgresql::Servers,
+            &Directories,
+            &SambaServers,
+            &Containers,
+            &FilesOfPrograms,
+            &NfsServers,
+            &MariadbServers,
+            &OcfAgents,
+            &Ipv6,
+            &Encryption,
+            &Watchdogs,
+            &Supervisor,
+            &Dependencies,
+            &Backups,
+            &PoolUpgrade,
+            &StorageAddresses,
+        ],
+        after_manager: &[
+            &FollowsShapes(Lockstep),
+            &verify::planner::VerifyTimers,
+            &program_files::activation::assess,
+            &HealthChecks,
+            &Notifications,
+        ],
+        transitions: &[&migration::planner::assess, &retire::assess, &tls::switch::assess],
+        removal: &removal::assess,
+        other_manager: rgmanager::replace_steps,
+        cluster_checks: &[
+            &postgresql::Servers,
+            &OcfAgents,
+            &Ipv6,
+            &Encryption,
+            &Watchdogs,
+            &StorageAddresses,
+            &Images,
+            &Accounts,
+            &FilesOfPrograms,
+        ],
+        node_checks: &[&postgresql::Servers, &Ipv6],
+        install_order: &[&postgresql::Servers],
+        service_requirements: &[
+            &OcfAgents,
+            &Lockstep,
+            &Images,
+            &Accounts,
+            &Directories,
+            &FilesOfPrograms,
+            &Dependencies,
+        ],
+        glusterd_awaits_restart: ipv6::planner::awaits_restart,
+    };
+}
 
-static REPORT: ReportRoles = ReportRoles {
-    problems: &[
-        &postgresql::Servers,
-        &MariadbServers,
-        &Ipv6,
-        &Watchdogs,
-        &Migrations,
-        &FilesOfPrograms,
-        &HealthChecks,
-        &Dependencies,
-    ],
-    notices: &[&postgresql::Servers, &OtherDatabases, &VolumeAccess, &Supervisor, &Migrations],
-    parts: &[&Encryption, &Backups, &Verifications, &PoolUpgrade, &Images, &Notifications],
-    removal: removal::add_status,
-    other_manager: &rgmanager::RgmanagerStatus,
-    lockstep: &Lockstep,
-    chapters: &[&VolumeAccess, &Encryption, &Watchdogs, &Backups, &Images, &Dependencies],
-    lockstep_runbook: &Lockstep,
-};
+impl Roles for RequestRoles {
+    const FILLED: &Self = &Self {
+        backup: |request| Box::new(backups::request::UseBackup(request)),
+        rotate: |keys| Box::new(key_rotation::RotateKeys(keys)),
+        stop_cluster: |degraded| Box::new(power::StopCluster { degraded }),
+        start_cluster: |degraded| Box::new(power::StartCluster { degraded }),
+        readdress: || Box::new(power::Readdress),
+    };
+}
+
+impl Roles for ReportRoles {
+    const FILLED: &Self = &Self {
+        problems: &[
+            &postgresql::Servers,
+            &MariadbServers,
+            &Ipv6,
+            &Watchdogs,
+            &Migrations,
+            &FilesOfPrograms,
+            &HealthChecks,
+            &Dependencies,
+        ],
+        notices: &[&postgresql::Servers, &OtherDatabases, &VolumeAccess, &Supervisor, &Migrations],
+        parts: &[&Encryption, &Backups, &Verifications, &PoolUpgrade, &Images, &Notifications],
+        removal: removal::add_status,
+        other_manager: &rgmanager::RgmanagerStatus,
+        chapters: &[&VolumeAccess, &Encryption, &Watchdogs, &Backups, &Images, &Dependencies],
+    };
+}

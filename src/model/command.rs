@@ -92,6 +92,8 @@ pub enum Stdin {
         #[schemars(with = "String")]
         String,
     ),
+    /// bricklayer's Python package for the nodes. A plan omits its text, which is large.
+    Package,
     /// A secret. It is read only when the command is sent to the node.
     Secret(SecretRef),
     /// The SCRAM hash that PostgreSQL stores for a password. The node never receives the password itself.
@@ -224,6 +226,11 @@ impl Command {
     }
 }
 
+impl Stdin {
+    /// The text of [`Self::Package`], which `build.rs` has joined.
+    pub const PACKAGE: &str = include_str!(concat!(env!("OUT_DIR"), "/runtime.txt"));
+}
+
 impl fmt::Display for Stdin {
     /// Describes the input without its content: `75 lines`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -233,6 +240,7 @@ impl fmt::Display for Stdin {
                 1 => f.write_str("1 line"),
                 lines => write!(f, "{lines} lines"),
             },
+            Self::Package => f.write_str("the Python package"),
             Self::Secret(secret) => write!(f, "{secret}"),
             Self::Verifier { password, .. } => write!(f, "a hash of {password}"),
             Self::FileOf { node, path } => write!(f, "{path} of {node}"),

@@ -10,7 +10,6 @@ mod characters;
 mod command;
 mod difference;
 mod duration;
-mod features;
 mod finding;
 mod invalid_value;
 mod memo;
@@ -18,6 +17,7 @@ mod names;
 mod pacemaker_config;
 mod plan;
 mod reports;
+mod roles;
 pub(crate) mod secret_masking;
 mod secret_ref;
 mod sentence;
@@ -35,7 +35,6 @@ pub use command::{Command, Daemon, Effect, Failure, Lease, Outcome, Output, Prog
 pub(crate) use command::{script, single_quoted};
 pub use difference::{CibField, CibPart, Difference, FieldKind};
 pub use duration::{Interval, InvalidDuration};
-pub(crate) use features::Features;
 pub use finding::{Finding, Findings, Located, Position, Severity, Source, SpecPath};
 pub use invalid_value::InvalidValue;
 pub use memo::Memo;
@@ -71,6 +70,7 @@ pub use reports::status::{
     ServiceList, ServiceStatus, Status, VolumeStatus, fencing_time,
 };
 pub use reports::verification::{ReplicaDifference, ReplicaDifferenceKind, Verification, VerifyReport};
+pub(crate) use roles::Roles;
 pub use secret_ref::{SecretError, SecretRef};
 pub use sentence::{Phrase, Sentence};
 pub use size::human_size;

@@ -6,13 +6,15 @@
 use std::collections::BTreeSet;
 
 use super::pacemaker::PacemakerState;
-use super::roles::StateRoles;
 use super::{PlanContext, systemd_units};
 use crate::desired::lockstep::{self, AGENT_FILE, SCRIPT_FILE, unit_file, unit_name};
+use crate::desired::roles::Lockstep;
 use crate::desired::sections::mounts::MOUNT_MONITOR_FILE;
 use crate::desired::{Hosts, heal_gates, pacemaker_ids};
 use crate::model::NodeName;
+use crate::observed::roles::LockstepState;
 use crate::tools::corosync::join_unit;
+use crate::tools::node::runtime::{self, RuntimeState};
 use crate::tools::{guard, heal_gate, node};
 
 pub(crate) struct MissingFile<'a> {
@@ -29,6 +31,9 @@ pub(crate) fn missing<'a>(cx: &PlanContext<'a>) -> Vec<MissingFile<'a>> {
         let needed = of_units(cx, node).into_iter().chain(agents.iter().cloned());
         let missing = needed.filter(|(path, _)| exists(cx, node, path) == Some(false));
         all.extend(missing.map(|(name, effect)| MissingFile { node, name, effect }));
+        if lacks_runtime(cx, node) {
+            all.push(MissingFile { node, name: runtime::FOLDER.to_owned(), effect: "it could not resync a volume" });
+        }
         let names = unresolved_names(cx, node);
         if !names.is_empty() {
             let name = format!("the lines for {} in /etc/hosts", names.join(", "));
@@ -40,6 +45,14 @@ pub(crate) fn missing<'a>(cx: &PlanContext<'a>) -> Vec<MissingFile<'a>> {
 
 fn exists(cx: &PlanContext<'_>, node: &NodeName, path: &str) -> Option<bool> {
     cx.query(node, &node::text_of(path)).known().map(Option::is_some)
+}
+
+fn lacks_runtime(cx: &PlanContext<'_>, node: &NodeName) -> bool {
+    lockstep::volumes_on(cx.spec, node).next().is_some() && {
+        let (daemon, state) = (cx.query(node, &node::text_of(SCRIPT_FILE)), cx.query(node, &runtime::state()));
+        state.known() == Some(&RuntimeState::Unusable)
+            && daemon.known().and_then(Option::as_deref).is_some_and(runtime::is_used_by)
+    }
 }
 
 /// The files of the units that `node` runs or starts at boot.
@@ -81,7 +94,7 @@ fn agents(cx: &PlanContext<'_>) -> Vec<(String, &'static str)> {
     if heal_gates::volumes(cx.spec).into_keys().any(|volume| cib.resource(&pacemaker_ids::gate(volume)).is_some()) {
         files.push((heal_gate::AGENT_FILE.to_owned(), "its heal gate would not start"));
     }
-    if lockstep::volumes(cx.spec).any(|(volume, _)| StateRoles::of(cx).lockstep.has_agent(cib, volume)) {
+    if lockstep::volumes(cx.spec).any(|(volume, _)| Lockstep.has_agent(cib, volume)) {
         files.push((AGENT_FILE.to_owned(), "it could not mount a volume in lockstep"));
     }
     if cx.spec.needed_mounts().into_iter().any(|mount| cib.resource(&pacemaker_ids::mounted(mount)).is_some()) {

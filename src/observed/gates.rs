@@ -3,9 +3,10 @@
 use super::PlanContext;
 use super::closed_gate::ClosedGate;
 use super::pacemaker::PacemakerState;
-use super::roles::StateRoles;
+use crate::desired::roles::Lockstep;
 use crate::desired::{Service, Spec, heal_gates};
 use crate::model::{Next, NodeName, ServiceName, VolumeName};
+use crate::observed::roles::LockstepState;
 use crate::tools::heal_gate::attribute;
 use crate::tools::pacemaker::{self, MemberState};
 
@@ -48,9 +49,8 @@ pub(crate) fn why_closed(cx: &PlanContext<'_>, pacemaker: &PacemakerState, name:
     let closed = serving.iter().filter_map(|node| volume_with_closed_gate(pacemaker, spec, service, node.as_str()));
     let closed: Vec<&VolumeName> = closed.filter(has_rule).collect();
     let volume = closed.first().filter(|_| closed.len() == serving.len())?;
-    let lockstep = StateRoles::of(cx).lockstep;
-    if lockstep.has_agent(&pacemaker.cib, volume) {
-        return Some(lockstep.closed_gate(cx, pacemaker, name, volume));
+    if Lockstep.has_agent(&pacemaker.cib, volume) {
+        return Some(Lockstep.closed_gate(cx, pacemaker, name, volume));
     }
     let missing = list(missing_nodes(pacemaker, spec, volume).into_iter());
     let candidates = list(serving.iter().copied());

@@ -12,12 +12,14 @@ use std::sync::Arc;
 use super::pacemaker::PacemakerState;
 use super::roles::StateRoles;
 use super::{PlanContext, resource_ids};
+use crate::desired::roles::Lockstep;
 use crate::desired::saved_spec::{self, FORMAT_VERSION, SavedSpec};
 use crate::desired::{FailoverDomain, Mount, MountState, Spec, check_all, mount_unit, pacemaker_ids};
 use crate::model::{
     AbsPath, Address, DomainName, FenceDeviceName, Finding, Findings, MountName, Next, NodeName, Observed, ServiceName,
     Severity, SpecPath, Subject, SubjectKind, UnknownReason, VolumeName,
 };
+use crate::observed::roles::LockstepState;
 use crate::tools::gluster;
 use crate::tools::pacemaker::{self, Cib};
 use crate::tools::systemd::{self, OwnMount};
@@ -65,12 +67,11 @@ impl<'a> OmittedObjects<'a> {
         if let Some(cib) = &cib {
             resource_ids::keep_deployed(cib, &mut completion.spec);
         }
-        let without_lockstep = StateRoles::of(cx).lockstep.choose(cx, cib.as_deref(), &mut completion.spec);
+        let without_lockstep = Lockstep.choose(cx, cib.as_deref(), &mut completion.spec);
         completion.mounts(cx);
         completion.volumes(cx);
         completion.peers(cx);
-        (StateRoles::of(cx).stage_volumes)(cx, &mut completion.spec);
-        (StateRoles::of(cx).stage_mounts)(cx, &mut completion.spec);
+        StateRoles::get().stages.iter().for_each(|stage| stage(cx, &mut completion.spec));
         let CompletedSpec { spec, findings } = completion;
         Self { findings, spec: conflict.map_or(Ok(spec), Err), without_lockstep }
     }

@@ -9,23 +9,20 @@ use super::failover::takeover::{Gaps, Readiness, Takeover};
 use super::gluster::GlusterState;
 use super::pacemaker::PacemakerState;
 use crate::desired::{Spec, Volume};
+use crate::model::Roles;
 use crate::model::{Blocked, NodeName, ResyncStatus, ServiceName, VolumeName};
 use crate::tools::pacemaker::Cib;
 
 pub(crate) struct StateRoles {
     pub(crate) takeover_checks: &'static [&'static dyn TakeoverCheck],
-    pub(crate) lockstep: &'static dyn LockstepState,
-    pub(crate) dependencies: &'static dyn DependencyState,
     pub(crate) node_obstacles: &'static [NodeObstacle],
-    /// Replaces each volume of a spec that still has old bricks by the volume as it is now.
-    pub(crate) stage_volumes: fn(&PlanContext<'_>, &mut Cow<'_, Spec>),
-    /// Marks each mount of a spec whose files have yet to move into an image, or out of one.
-    pub(crate) stage_mounts: fn(&PlanContext<'_>, &mut Cow<'_, Spec>),
+    /// Each replaces a part of the spec with the stage that a change of several runs has reached.
+    pub(crate) stages: &'static [fn(&PlanContext<'_>, &mut Cow<'_, Spec>)],
 }
 
 impl StateRoles {
-    pub(crate) fn of(cx: &PlanContext<'_>) -> &'static Self {
-        cx.spec.features.get()
+    pub(crate) fn get() -> &'static Self {
+        Self::FILLED
     }
 }
 
@@ -34,7 +31,7 @@ type NodeObstacle = fn(&PlanContext<'_>, &ServiceName, &NodeName) -> Option<Stri
 
 /// Why `service` must not move to `node`: its programs, files or accounts do not fit.
 pub(crate) fn why_unfit(cx: &PlanContext<'_>, service: &ServiceName, node: &NodeName) -> Option<String> {
-    StateRoles::of(cx).node_obstacles.iter().find_map(|obstacle| obstacle(cx, service, node))
+    StateRoles::get().node_obstacles.iter().find_map(|obstacle| obstacle(cx, service, node))
 }
 
 pub(crate) trait TakeoverCheck: Sync {

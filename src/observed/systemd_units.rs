@@ -56,7 +56,7 @@ fn query(spec: &Spec, node: &NodeName) -> Query<BTreeMap<String, Unit>> {
     }
     let cluster = if spec.has_manager() { &[COROSYNC, QDEVICE, SBD, PACEMAKER, join_unit::UNIT][..] } else { &[] };
     let conflicting = all_resources(spec).flat_map(|entry| entry.resource.settings().conflicting_units());
-    let of_features = SpecRoles::of(spec).daemons.iter().flat_map(|it| it.units(spec)).chain(conflicting).copied();
+    let of_features = SpecRoles::get().daemons.iter().flat_map(|it| it.units(spec)).chain(conflicting).copied();
     let daemons: Vec<String> = lockstep::volumes_on(spec, node).map(|name| unit_name(name.as_str())).collect();
     let mounts = mounts.iter().chain(&daemons).map(String::as_str);
     systemd::units(std::iter::once(gluster::UNIT).chain(mounts).chain(cluster.iter().copied()).chain(of_features))

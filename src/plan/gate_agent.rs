@@ -7,7 +7,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::files;
 use super::planner::{Assessment, Planner};
 use super::volumes::has_wrong_shape;
 use crate::desired::timing::{self, FenceTimes, Seconds};
@@ -18,7 +17,6 @@ use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::PacemakerState;
 use crate::tools::heal_gate::{self, HealGateConfig};
 use crate::tools::mount::clients;
-use crate::tools::node;
 
 /// The monitor interval of the heal gate agent. The agent treats older results as outdated.
 pub(super) const INTERVAL: Duration = Duration::from_secs(5);
@@ -33,9 +31,8 @@ impl Planner for HealGates {
         if !cx.spec.has_manager() || heal_gates::volumes(cx.spec).is_empty() {
             return;
         }
-        let (path, text) = (heal_gate::AGENT_FILE, heal_gate::agent());
         for node in cx.spec.nodes.keys() {
-            files::ensure_text(cx, (path, node), text, node::write_program, found);
+            heal_gate::INSTALLATION.assess_files(cx, node, found);
         }
         let times = PacemakerState::observed(cx).known().map(PacemakerState::fence_times).unwrap_or_default();
         for (name, service) in cx.spec.present_services() {

@@ -11,6 +11,7 @@ pub(crate) mod files;
 mod filesystems;
 pub(crate) mod gate_agent;
 pub(crate) mod holds;
+pub(crate) mod installation;
 mod log_files;
 mod mounts;
 mod nodes;
@@ -27,7 +28,6 @@ pub(crate) mod roles;
 pub(crate) mod safety;
 pub(crate) mod sequence;
 mod split_brain;
-pub(crate) mod units;
 pub(crate) mod volumes;
 
 use std::borrow::Cow;

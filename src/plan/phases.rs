@@ -37,7 +37,7 @@ static MANAGER: &[&dyn Planner] = &[
 
 pub(super) fn run(cx: &PlanContext<'_>, found: &mut Assessment) {
     compare(cx, found);
-    if (PlanRoles::of(cx).other_manager)(cx, found) {
+    if (PlanRoles::get().other_manager)(cx, found) {
         return secure_without_pauses(cx, found);
     }
     select(cx, found);
@@ -49,7 +49,7 @@ pub(super) fn run(cx: &PlanContext<'_>, found: &mut Assessment) {
 pub(super) fn of_removal(cx: &PlanContext<'_>) -> Option<Assessment> {
     (cx.spec.state == ClusterState::Absent && cx.intent.request.is_none()).then(|| {
         let mut found = Assessment::default();
-        PlanRoles::of(cx).removal.assess(cx, &mut found);
+        PlanRoles::get().removal.assess(cx, &mut found);
         preflight::leave_stopped(cx, &mut found);
         require_consent(cx, &mut found);
         found
@@ -65,7 +65,7 @@ pub(super) fn of_request_alone(cx: &PlanContext<'_>) -> Option<Assessment> {
 }
 
 fn compare(cx: &PlanContext<'_>, found: &mut Assessment) {
-    let roles = PlanRoles::of(cx);
+    let roles = PlanRoles::get();
     nodes::NodeBasics.assess(cx, found);
     for planners in [roles.before_storage, STORAGE, roles.before_manager, MANAGER, roles.after_manager] {
         for planner in planners {
@@ -78,7 +78,7 @@ fn compare(cx: &PlanContext<'_>, found: &mut Assessment) {
 fn select(cx: &PlanContext<'_>, found: &mut Assessment) {
     match &cx.intent.request {
         Some(request) => requests::keep_needed_steps(cx, request, found),
-        None => PlanRoles::of(cx).transitions.iter().for_each(|transition| transition.assess(cx, found)),
+        None => PlanRoles::get().transitions.iter().for_each(|transition| transition.assess(cx, found)),
     }
 }
 

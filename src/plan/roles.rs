@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::planner::{Assessment, Planner};
 use crate::desired::{MountResource, Spec, Volume};
+use crate::model::Roles;
 use crate::model::{Blocked, Condition, NodeName, PacemakerConfig, ServiceName, Step, VolumeName};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
@@ -32,15 +33,11 @@ pub(crate) struct PlanRoles {
     pub(crate) service_requirements: &'static [&'static dyn ServiceRequirements],
     /// Whether glusterd on a node refuses connections until a planned restart.
     pub(crate) glusterd_awaits_restart: fn(&PlanContext<'_>, &NodeName) -> bool,
-    pub(crate) access: &'static dyn AccessOptions,
-    pub(crate) watchdog_wait: &'static dyn WatchdogWait,
-    pub(crate) lockstep: &'static dyn LockstepSteps,
-    pub(crate) dependencies: &'static dyn DependencySteps,
 }
 
 impl PlanRoles {
-    pub(crate) fn of(cx: &PlanContext<'_>) -> &'static Self {
-        cx.spec.features.get()
+    pub(crate) fn get() -> &'static Self {
+        Self::FILLED
     }
 }
 

@@ -11,12 +11,13 @@ use std::collections::BTreeMap;
 use super::files;
 use super::planner::{Assessment, Planner};
 use super::safety::Rule;
+use crate::desired::roles::Lockstep;
 use crate::desired::{Brick, Spec, Volume, conditions, heal_gates, lockstep, subjects};
 use crate::model::{
     Blocked, Cause, Command, Difference, Next, NodeName, Observed, Place, Sentence, Step, Verb, VolumeName,
 };
 use crate::observed::gluster::GlusterState;
-use crate::observed::roles::StateRoles;
+use crate::observed::roles::LockstepState;
 use crate::observed::{PlanContext, systemd_units};
 use crate::tools::disks::BrickDir;
 use crate::tools::guard::{self, GuardedPair, SCRIPT_FILE, UNIT_FILE};
@@ -47,13 +48,12 @@ impl Planner for SplitBrainGuard {
             }
             let replicas: Vec<GuardedPair<'_>> = pairs.iter().map(|pair| pair.parameters(cx.spec, &gluster)).collect();
             let text = guard::unit(&owner, &replicas);
-            files::ensure_text(cx, (SCRIPT_FILE, name), guard::script(), node::write, found);
+            guard::INSTALLATION.assess_files(cx, name, found);
             // Without the script, the unit would keep glusterd from starting.
             let unit = files::compare((UNIT_FILE, name), &unit, &text, node::write, found);
             let is_written = unit.is_some();
             let mut switching = lockstep::volumes_on(cx.spec, name);
-            let keeps_pairs =
-                switching.any(|volume| StateRoles::of(cx).lockstep.awaits_switch(cx, volume, &cx.spec.volumes[volume]));
+            let keeps_pairs = switching.any(|volume| Lockstep.awaits_switch(cx, volume, &cx.spec.volumes[volume]));
             let switched = keeps_pairs.then(|| conditions::pacemaker_configured(cx.spec));
             let required = [conditions::file_written(SCRIPT_FILE, name)].into_iter().chain(switched);
             found.steps.extend(unit.map(|step| required.fold(step, Step::requires)));
@@ -94,9 +94,7 @@ fn guarded(spec: &Spec) -> BTreeMap<&VolumeName, &Volume> {
 /// The volumes that the installed guard checks. It keeps a lockstep volume until that is switched.
 fn checked<'a>(cx: &'a PlanContext<'_>) -> BTreeMap<&'a VolumeName, &'a Volume> {
     let mut volumes = guarded(cx.spec);
-    volumes.extend(
-        lockstep::volumes(cx.spec).filter(|(name, volume)| StateRoles::of(cx).lockstep.awaits_switch(cx, name, volume)),
-    );
+    volumes.extend(lockstep::volumes(cx.spec).filter(|(name, volume)| Lockstep.awaits_switch(cx, name, volume)));
     volumes
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::desired::{Service, Spec, Volume};
+use crate::model::Roles;
 use crate::model::{Chapter, Instruction, LockstepStatus, NodeName, ServiceName, Status, VolumeName};
 use crate::observed::PlanContext;
 
@@ -13,14 +14,12 @@ pub(crate) struct ReportRoles {
     /// Sets the health of a cluster with `state: absent`.
     pub(crate) removal: fn(&PlanContext<'_>, &mut Status),
     pub(crate) other_manager: &'static dyn OtherManager,
-    pub(crate) lockstep: &'static dyn LockstepReport,
     pub(crate) chapters: &'static [&'static dyn Chapters],
-    pub(crate) lockstep_runbook: &'static dyn LockstepRunbook,
 }
 
 impl ReportRoles {
-    pub(crate) fn of(spec: &Spec) -> &'static Self {
-        spec.features.get()
+    pub(crate) fn get() -> &'static Self {
+        Self::FILLED
     }
 }
 

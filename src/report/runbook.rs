@@ -7,8 +7,10 @@ use std::collections::BTreeSet;
 use super::roles::ReportRoles;
 use crate::desired::database::DatabaseFiles;
 use crate::desired::heal_gates::brick_parameter;
+use crate::desired::roles::Lockstep;
 use crate::desired::{Brick, QuorumDevice, Service, Spec, Volume, VolumeState, ipv6, lockstep, pacemaker_ids};
 use crate::model::{Chapter, Command, Instruction, NodeName, Runbook, ServiceName, VolumeName};
+use crate::report::roles::LockstepRunbook;
 use crate::tools::{corosync, gluster, heal_gate, node, pacemaker};
 
 pub(crate) const ANY: &str = "any node";
@@ -26,11 +28,11 @@ pub fn runbook(spec: &Spec) -> Runbook {
         for (name, service) in spec.present_services() {
             chapters.push(control_service(name));
             chapters.extend(recover_service(spec, name, service));
-            chapters.extend(ReportRoles::of(spec).lockstep_runbook.recover(spec, name, service));
+            chapters.extend(Lockstep.recover(spec, name, service));
             chapters.push(run_without_pacemaker(spec, name, service));
         }
     }
-    chapters.extend(ReportRoles::of(spec).chapters.iter().flat_map(|feature| feature.chapters(spec)));
+    chapters.extend(ReportRoles::get().chapters.iter().flat_map(|feature| feature.chapters(spec)));
     Runbook { cluster: spec.cluster.clone(), chapters }
 }
 
@@ -74,13 +76,13 @@ fn overview(spec: &Spec) -> Chapter {
         );
         steps.push(step(says, first.node.as_str(), [format!("cat /var/lib/bricklayer/verify/{name}/result")]));
     }
-    steps.extend(ReportRoles::of(spec).lockstep_runbook.assumptions(spec));
+    steps.extend(Lockstep.assumptions(spec));
     Chapter { title: "Check the state of the cluster".to_owned(), steps }
 }
 
 fn heal_volume(spec: &Spec, name: &VolumeName, volume: &Volume) -> Chapter {
     if volume.uses_lockstep() {
-        return ReportRoles::of(spec).lockstep_runbook.resync(name);
+        return Lockstep.resync(name);
     }
     let mut steps = vec![
         step(
@@ -140,8 +142,7 @@ fn heal_counts(spec: &Spec) -> Vec<String> {
 
 /// The steps that check the replicas: `says` with the heal counts, and the records of lockstep volumes if `with_records`.
 fn check_replicas(spec: &Spec, says: &str, on: &str, with_records: bool) -> Vec<Instruction> {
-    let records: Vec<String> =
-        lockstep::volumes(spec).map(|(name, _)| ReportRoles::of(spec).lockstep_runbook.show_record(name)).collect();
+    let records: Vec<String> = lockstep::volumes(spec).map(|(name, _)| Lockstep.show_record(name)).collect();
     let counts = heal_counts(spec);
     let of_counts = (records.is_empty() || !counts.is_empty()).then(|| step(says, on, counts));
     let both = "Continue only if both nodes report `both` in the fourth field.";
@@ -221,7 +222,7 @@ fn replace_node(spec: &Spec) -> Option<Chapter> {
             step(format!("Set up {part} as described below. The node cannot join without it."), node.as_str(), []),
         );
     }
-    steps.extend(ReportRoles::of(spec).lockstep_runbook.install(spec, node, other));
+    steps.extend(Lockstep.install(spec, node, other));
     if !spec.backups.is_empty() {
         steps.push(step("Before a service moves there, set up its backups as described below.", node.as_str(), []));
     }
@@ -358,9 +359,8 @@ impl<'a> Replicas<'a> {
 /// The runbook chapter on starting a service by hand on one node, without Pacemaker.
 fn run_without_pacemaker(spec: &Spec, name: &ServiceName, service: &Service) -> Chapter {
     let start = service.resources.iter().filter_map(|resource| resource.settings().manual_start(spec.storage(), name));
-    let records: Vec<String> = lockstep::volumes_of(spec, service)
-        .map(|(name, _)| ReportRoles::of(spec).lockstep_runbook.show_record(name))
-        .collect();
+    let records: Vec<String> =
+        lockstep::volumes_of(spec, service).map(|(name, _)| Lockstep.show_record(name)).collect();
     let both = "Without Pacemaker, a lockstep volume needs both bricks, and nothing resyncs it. Continue only if both \
                 nodes report `both` in the fourth field.";
     let check = (!records.is_empty()).then(|| step(both, ANY, records));

@@ -7,7 +7,6 @@ use crate::desired::{
     Addresses, Brick, Filesystem, Hosts, Mount, MountState, NetworkAddress, Node, Profile, Spec, TransportSpec, Volume,
     VolumeState, check_all,
 };
-use crate::features;
 use crate::model::{AbsPath, Address, ClusterName, MountName, NodeName, VolumeName};
 
 pub fn spec(rng: &mut Rng) -> Spec {
@@ -17,7 +16,7 @@ pub fn spec(rng: &mut Rng) -> Spec {
     let mut spec = Spec {
         hosts,
         nodes: (1..=count).map(|number| node(number, hosts, extra_networks)).collect(),
-        ..Spec::new(ClusterName::new("test").unwrap(), TransportSpec::Simulated, features::ALL)
+        ..Spec::new(ClusterName::new("test").unwrap(), TransportSpec::Simulated)
     };
     for number in 0..[0, 1, 1, 1, 1, 2, 2, 3][rng.below(8)] {
         let name = VolumeName::new(format!("vol{number}")).unwrap();

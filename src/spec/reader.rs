@@ -11,7 +11,6 @@ use super::yaml_deserializer::{self, ValueError};
 use super::yaml_tree::{YamlEntry, YamlMap, YamlNode, YamlValue};
 use crate::desired::Spec;
 use crate::desired::format::reader::SectionReader;
-use crate::features;
 use crate::model::{Finding, InvalidName, Located, Position, Severity, SpecPath, did_you_mean, nearest};
 
 /// Sections that a future version may support.
@@ -39,7 +38,7 @@ pub(super) fn read(root: &YamlNode) -> Result<ParsedSpec, Box<Located>> {
     if map.get("nodes").is_none() {
         reader.report_missing("nodes", "add `nodes:` with the name of each node: `nodes: {node01: {}}`");
     }
-    let spec = Spec::read(&mut reader, features::ALL);
+    let spec = Spec::read(&mut reader);
     reader.report_unknown_keys();
     Ok(ParsedSpec { spec, invalid: reader.invalid, findings: reader.findings })
 }

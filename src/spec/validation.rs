@@ -14,7 +14,7 @@ pub(super) fn check(parsed: &mut ParsedSpec, root: &YamlNode) -> Vec<Located> {
     let mut findings = desired::check_all(&parsed.spec);
     // A cluster may have to stay without lockstep, so the spec must also be valid without that default.
     if !findings.has_errors() && parsed.invalid.is_empty() {
-        (SpecRoles::of(&parsed.spec).set_defaults)(&mut parsed.spec);
+        (SpecRoles::get().set_defaults)(&mut parsed.spec);
         if parsed.spec.volumes.values().any(|volume| volume.lockstep_by_default) {
             findings = desired::check_all(&parsed.spec);
         }

@@ -89,7 +89,7 @@ impl WithSecrets {
     /// Resolves a command's standard input to text: a secret, a password hash, or the file of another node.
     fn stdin(&self, stdin: &Stdin, files: &RemoteFiles) -> Result<Stdin, SecretError> {
         match stdin {
-            Stdin::Nothing | Stdin::Text(_) => Ok(stdin.clone()),
+            Stdin::Nothing | Stdin::Text(_) | Stdin::Package => Ok(stdin.clone()),
             Stdin::Secret(secret) => read_secret(secret, &self.folder).map(Stdin::Text),
             Stdin::Verifier { password, salt } => {
                 let text = read_password(password, &self.folder)?;
@@ -138,7 +138,7 @@ impl Transport for WithSecrets {
 /// Whether the command can be sent as it is, because its standard input refers to no secret or remote file.
 fn is_complete(command: &Command) -> bool {
     match command.stdin {
-        Stdin::Nothing | Stdin::Text(_) => true,
+        Stdin::Nothing | Stdin::Text(_) | Stdin::Package => true,
         Stdin::Secret(_) | Stdin::Verifier { .. } | Stdin::FileOf { .. } => false,
     }
 }

@@ -161,13 +161,15 @@ const SCRIPTS_WITHOUT_STEPS: &[&str] = &[
     // Its output differs in every run. `tests/samples` has a recording, and the lab's power cut test compares its
     // report with the outage that a client measured.
     "query-history",
+    // Their arguments change with each version. `tests/scripts` tests them, and each `apply` in the lab runs them.
+    "install-runtime",
+    "query-runtime",
     // A simulated cluster has no speed. The lab's test of `bench` runs these.
     "query-bench",
     "query-bench-database",
     "bench-files",
     "bench-database",
-    // A simulated volume has no contents. The lab's tests of backups run them.
-    "backup",
+    // A simulated volume has no contents. The lab's tests of backups run it.
     "query-expiry",
     // The same holds for these. `tests/soak/verify` runs them.
     "query-verify",

@@ -2,12 +2,11 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
-use std::process::Command;
 
 use tempfile::TempDir;
 
 use crate::binary::run;
-use crate::docs::{page, root};
+use crate::docs::page;
 
 const MAIL: &str = "admins: {mail: {server: relay, from: db@example.com, to: [admin@example.com]}}";
 const PHONE: &str = "phone: {ntfy: {url: {file: ./url}}}";
@@ -46,15 +45,6 @@ impl NotifyingCluster {
         let state = fs::read_dir(self.0.path().join("state")).unwrap().map(|it| it.unwrap().path().join("world.json"));
         state.filter_map(|file| fs::read_to_string(file).ok()).any(|world| world.contains(text))
     }
-}
-
-#[test]
-#[ignore = "needs Python 3.9"]
-fn the_program_groups_incidents_and_keeps_text_as_text() {
-    let mut python = Command::new("python3");
-    python.args(["-B", "tests/notify/test_notifier.py"]).env("PYTHONPATH", "src/features/notify").current_dir(root());
-    let output = python.output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 
 #[test]

@@ -2,13 +2,13 @@
 //! stand-ins. Tests that need the real program, or root, are ignored, and `tests/gate` runs them.
 
 mod address_family;
-mod backups;
 pub mod catalog;
 mod disks;
 mod fence_check;
 mod glusterd_store;
 mod healgate;
 mod history;
+mod installation;
 mod lockstep;
 mod pg_ctl;
 mod postgresql;

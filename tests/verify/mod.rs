@@ -1,13 +1,12 @@
 //! Tests `volume verify` on simulated clusters, and its program for the nodes on plain directories.
 
 use std::fs;
-use std::process::Command;
 
 use simulator::{Store, World};
 use tempfile::TempDir;
 
 use crate::binary::run;
-use crate::docs::{page, root};
+use crate::docs::page;
 
 const POOL: &str = "apiVersion: bricklayer/v1\ncluster: c\ntransport: simulated\nnodes: {a: {}, b: {}, c: {}}\n\
                     volumes: {v: {replica: 3, bricks: [a:/b/v, b:/b/v, c:/b/v], KEYS}}\n";
@@ -48,15 +47,6 @@ impl VerifiedCluster {
     fn has_file(&self, part: &str) -> bool {
         self.world(|world| world.nodes.values().flat_map(|node| node.files.keys()).any(|path| path.contains(part)))
     }
-}
-
-#[test]
-#[ignore = "needs Python 3.9, and a temporary folder with extended attributes"]
-fn the_program_compares_and_saves_plain_directories() {
-    let mut python = Command::new("python3");
-    python.args(["-B", "tests/verify/test_verifier.py"]).env("PYTHONPATH", "src/features/verify").current_dir(root());
-    let output = python.output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 
 #[test]

@@ -62,6 +62,8 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         "make-logs" => logs::make_logs,
         "query-history" => logs::query_history,
         "write-file" => files::write_file,
+        "query-runtime" => host::runtime::query,
+        "install-runtime" => host::runtime::install,
         "remove-file" => files::remove_file,
         "write-hosts" => files::write_hosts,
         "install-packages" => packages::install,

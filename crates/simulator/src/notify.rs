@@ -2,6 +2,7 @@
 
 use std::fmt::Write;
 
+use crate::host::owned;
 use crate::program::{Call, printed, silent};
 use crate::world::node::Node;
 use crate::{File, NodeName, Output, World};
@@ -55,9 +56,7 @@ pub(crate) fn test(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
 }
 
 /// Simulates `remove-notify`.
-pub(crate) fn remove(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
-    let node = world.node_mut(at);
-    node.files.retain(|path, _| !path.contains("/bricklayer/notify") && !path.contains("/bricklayer-notify."));
-    node.units.retain(|name, _| !name.starts_with("bricklayer-notify."));
+pub(crate) fn remove(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    owned::remove(world.node_mut(at), call.stdin);
     silent()
 }

@@ -10,20 +10,12 @@ use serde_json::Value;
 use super::format::{SavedCommand, SavedDifference, SavedPlan, SavedStep, SavedWork};
 use crate::desired::resources::mount::IMAGE_PROGRAM;
 use crate::desired::{Resource, Spec};
-use crate::features::verify;
+use crate::features::{installations, verify};
 use crate::model::Interval;
 
-/// The paths of the files whose text is part of bricklayer, or their beginnings.
-const OWN_FILES: [&str; 8] = [
-    "/etc/systemd/system/bricklayer-certificates.",
-    "/etc/apt/apt.conf.d/60bricklayer",
-    "/etc/systemd/system/bricklayer-supervisor.service",
-    "/etc/systemd/system/pacemaker.service.d/bricklayer.conf",
-    "/etc/needrestart/conf.d/bricklayer.conf",
-    "/usr/local/lib/bricklayer/",
-    "/usr/lib/ocf/resource.d/bricklayer/",
-    "/etc/systemd/system/glusterd.service.d/bricklayer.conf",
-];
+/// The scripts whose input is part of bricklayer.
+const WITH_OWN_INPUT: [&str; 6] =
+    ["retire-node", "remove-traces", "remove-notify", "remove-tls", "hold-daemons", "sbd"];
 /// The option with which bricklayer marks an adopted volume. Earlier releases did not.
 const ADOPTED: &str = "user.bricklayer.adopted";
 /// The times of fencing that later releases derive from the kind of device. The spec itself must not have changed.
@@ -67,6 +59,11 @@ fn image_job(step: &SavedStep) -> Option<(&str, &str)> {
 
 /// Removes bricklayer's own files, packages and marks. Returns whether anything is left of the step.
 fn strip_installation(step: &mut SavedStep, spec: &Spec) -> bool {
+    if let SavedWork::Run(run) = &mut step.work
+        && WITH_OWN_INPUT.contains(&program(&run.command))
+    {
+        run.command.stdin = Value::Null;
+    }
     let command = match &mut step.work {
         SavedWork::Run(run) if run.risk == "safe" && is_lockstep_unit(&step.id) => return false,
         SavedWork::Run(run) if run.risk == "safe" => &mut run.command,
@@ -82,8 +79,9 @@ fn strip_installation(step: &mut SavedStep, spec: &Spec) -> bool {
             !step.why.iter().any(|difference| difference.to.as_deref() == Some("dirsync"))
         }
         ("systemctl", Some(verb)) if verb == "daemon-reload" && step.id.contains(".mount/") => false,
-        ("write-file", Some(path)) => !OWN_FILES.iter().any(|own| path.starts_with(own)),
-        ("record-libc" | "make-logs", _) => false,
+        ("write-file", Some(path)) => !installations::is_of_release(path),
+        ("change-program-file", _) => !command.args.iter().any(|it| installations::is_of_release(it)),
+        ("install-runtime" | "record-libc" | "make-logs", _) => false,
         ("systemctl", _) if step.id.starts_with("unit/bricklayer-supervisor.") => false,
         ("systemctl", _) if step.id.starts_with("unit/bricklayer-certificates.") => false,
         // The single comparison after a takeover has the period 0.

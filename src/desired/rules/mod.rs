@@ -53,7 +53,7 @@ static RULES: &[fn(&Spec, &mut Findings)] = &[
 ];
 
 fn check_features(spec: &Spec, findings: &mut Findings) {
-    for feature in SpecRoles::of(spec).rules {
+    for feature in SpecRoles::get().rules {
         feature.check(spec, findings);
     }
 }

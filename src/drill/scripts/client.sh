@@ -10,21 +10,12 @@ has_service() {
     { [ "$address" = - ] || [ -n "$(ip -o address show to "$address")" ]; }
 }
 
-# The unit is enabled, because a service can move back to a node right after its reboot.
+# Standard input has the unit. It is enabled, because a service can move back to a node right after its reboot.
 start() {
   shift
   cp -- "$0" "$folder/client"
   printf '%s\0' run "$@" >"$folder/arguments"
-  cat >/etc/systemd/system/bricklayer-drill.service <<UNIT
-# bricklayer: the client of a drill
-[Service]
-ExecStart=/usr/bin/xargs -0 -a $folder/arguments /bin/sh $folder/client
-Environment=LC_ALL=C
-IgnoreSIGPIPE=no
-TimeoutStopSec=5
-[Install]
-WantedBy=multi-user.target
-UNIT
+  cat >/etc/systemd/system/bricklayer-drill.service
   systemctl enable --quiet --now bricklayer-drill.service
   sync --file-system /etc/ "$folder"
 }

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 
 use crate::desired::Spec;
 use crate::desired::roles::SpecRules;
+use crate::desired::roles::VolumeAccess;
 use crate::model::{Chapter, Findings, VolumeName};
 use crate::observed::PlanContext;
 use crate::observed::failover::takeover::{Gaps, Takeover};
@@ -18,8 +19,6 @@ use crate::observed::roles::TakeoverCheck;
 use crate::plan::roles::AccessOptions;
 use crate::report::roles::{Chapters, Notices};
 use crate::tools::gluster::VolumeInfo;
-
-pub(super) struct VolumeAccess;
 
 impl SpecRules for VolumeAccess {
     fn check(&self, spec: &Spec, findings: &mut Findings) {

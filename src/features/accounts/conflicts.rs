@@ -82,7 +82,7 @@ pub(crate) fn other_owner(cx: &PlanContext<'_>, service: &ServiceName, to: &Node
     let (from, _) = cx.spec.nodes.get_key_value(pacemaker.known()?.state.owner(service.as_str())?)?;
     let (active, standby) = lookups::observed(cx, from).zip(lookups::observed(cx, to))?;
     let (active, standby) = active.known().zip(standby.known())?;
-    lookups::certain_owners(cx.spec, cx.spec.services.get(service)?).iter().find_map(|account| {
+    lookups::certain_owners(cx.spec.services.get(service)?).iter().find_map(|account| {
         let (ids, old) = active.ids(account).zip(standby.ids(account)).filter(|(ids, old)| ids.uid != old.uid)?;
         Some(format!("{account} has {ids} on {from}, but {old} on {to}: see {}", cx.suggest(Next::Status)))
     })

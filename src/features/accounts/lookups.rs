@@ -32,8 +32,8 @@ fn of_directories(service: &Service) -> impl Iterator<Item = Principal> {
     })
 }
 
-fn of_databases(spec: &Spec, service: &Service) -> impl Iterator<Item = Principal> {
-    let databases = service.resources.iter().filter_map(|it| spec.as_database::<dyn DatabaseFiles>(it));
+fn of_databases(service: &Service) -> impl Iterator<Item = Principal> {
+    let databases = service.resources.iter().filter_map(|it| it.as_database::<dyn DatabaseFiles>());
     databases.map(|database| Principal::User(database.user().to_owned()))
 }
 
@@ -59,12 +59,12 @@ pub(super) fn named_on(spec: &Spec, node: &NodeName) -> BTreeSet<Principal> {
 /// The accounts that own files of `service` on its volumes, according to the spec and to the units of a node.
 pub(super) fn owners(spec: &Spec, service: &Service, on_node: &NodeAccounts) -> BTreeSet<Principal> {
     let of_units = units(spec, service).filter_map(|unit| on_node.users_of_units.get(&unit).cloned());
-    certain_owners(spec, service).into_iter().chain(of_units.map(Principal::User)).collect()
+    certain_owners(service).into_iter().chain(of_units.map(Principal::User)).collect()
 }
 
 /// The user of a unit may have no files on a volume.
-pub(super) fn certain_owners(spec: &Spec, service: &Service) -> BTreeSet<Principal> {
-    of_directories(service).chain(of_databases(spec, service)).collect()
+pub(super) fn certain_owners(service: &Service) -> BTreeSet<Principal> {
+    of_directories(service).chain(of_databases(service)).collect()
 }
 
 /// `None` if the spec relies on no account.
@@ -75,8 +75,7 @@ pub(super) fn observed(cx: &PlanContext<'_>, node: &NodeName) -> Option<Observed
 fn query(spec: &Spec) -> Option<Query<NodeAccounts>> {
     let services = || spec.present_services().map(|(_, service)| service);
     let mut accounts: BTreeSet<Principal> = spec.nodes.keys().flat_map(|node| named_on(spec, node)).collect();
-    accounts
-        .extend(declared(spec).map(|(account, ..)| account).chain(services().flat_map(|it| of_databases(spec, it))));
+    accounts.extend(declared(spec).map(|(account, ..)| account).chain(services().flat_map(of_databases)));
     let query = commands::query(accounts.into_iter(), services().flat_map(|service| units(spec, service)));
     (!query.command.args.is_empty()).then_some(query)
 }

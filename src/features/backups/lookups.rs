@@ -56,8 +56,8 @@ impl<'a> Job<'a> {
 
     pub(super) fn helpers(&self) -> Vec<Helper> {
         let mut all = match self.database {
-            Some(database) => vec![helpers::JQ, database.tool()],
-            None => vec![helpers::JQ, helpers::RESTIC, helpers::ATTR],
+            Some(database) => vec![database.tool()],
+            None => vec![helpers::RESTIC],
         };
         match self.desired.repository {
             BackupRepository::Directory(_) => {}

@@ -12,9 +12,10 @@ use crate::model::{
 use crate::observed::PlanContext;
 use crate::tools::{node, succeeded};
 
-const QUERY: Script = script!("query-expiry", "scripts/retention.sh", "scripts/query-expiry.sh");
+const QUERY: Script = script!("query-expiry", "query-expiry.sh");
+const RETENTION: &str = include_str!("../../../node/bricklayer_node/backup/retention.py");
 
-/// `scripts/retention.sh` describes these.
+/// `retention.py` describes these.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum BackupFate {
     Expired,
@@ -132,8 +133,9 @@ fn fates(job: &Job<'_>, keep: Retention) -> Query<Vec<(Timestamp, BackupFate)>> 
             ["expired", _, _, ended] => Ok((report::time(ended)?, BackupFate::Expired)),
             _ => Err(ReadError::Garbled(format!("`{line}`"))),
         };
-        output.stdout.lines().filter(|line| !line.starts_with("good\t")).map(read_line).collect()
+        output.stdout.lines().map(read_line).collect()
     };
     let numbers = numbers(keep).into_iter().chain([job.desired.verify.is_some().into()]).map(|it| it.to_string());
-    Query { command: Command::reads(Program::Script(QUERY), [job.name.to_string()].into_iter().chain(numbers)), read }
+    let command = Command::reads(Program::Script(QUERY), [job.name.to_string()].into_iter().chain(numbers));
+    Query { command: command.with_input(RETENTION), read }
 }

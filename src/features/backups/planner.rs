@@ -1,4 +1,4 @@
-//! Plans the script, the settings and the secrets of each backup on its nodes, and creates its repository.
+//! Plans the program, the settings and the secrets of each backup on its nodes, and creates its repository.
 
 use super::lookups::Job;
 use super::state::{self, BackupState};
@@ -18,7 +18,7 @@ use crate::tools::pacemaker::{Hold, HoldReason};
 pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     let jobs: Vec<Job<'_>> = Job::all(cx.spec).collect();
     for node in cx.spec.nodes.keys().filter(|node| jobs.iter().any(|job| job.nodes.contains(node))) {
-        files::ensure_text(cx, (program::FILE, node), program::SCRIPT.text, node::write_program, found);
+        program::INSTALLATION.assess_files(cx, node, found);
     }
     for job in &jobs {
         let state = BackupState::observed(cx, job, None);
@@ -63,7 +63,7 @@ fn install(cx: &PlanContext<'_>, job: &Job<'_>, node: &NodeName, found: &mut Ass
     let seen = cx.query(node, &node::text_of(&path));
     if let Some(mut step) = files::compare((&path, node), &seen, &text, node::write, found) {
         if let Some(old) = seen.known().and_then(Option::as_deref) {
-            // An older script would ignore a part of `keep`.
+            // An older program would ignore a part of `keep`.
             step = inputs.iter().cloned().fold(step, Step::requires);
             step = losses::explain(cx, job, step, [old, &text], &mut found.findings);
         }
@@ -112,7 +112,7 @@ fn repository(cx: &PlanContext<'_>, job: &Job<'_>, state: &BackupState<'_>) -> O
     let first =
         state.mounted().map(|(node, _)| node).or_else(|| job.nodes.iter().copied().find(|it| cx.answers(it)))?;
     let Some((name, service)) = job.service.filter(|_| job.database.is_some()) else { return Some(create(first)) };
-    // The script reads the identifier from the running database.
+    // The program reads the identifier from the running database.
     if let Some((node, _)) = state.active() {
         return Some(create(node));
     }

@@ -1,42 +1,29 @@
-//! The command lines of the script on the nodes. `scripts/README.md` describes it.
+//! The command lines of the program on the nodes. `node/bricklayer_node/backup/README.md` describes it.
 
 use std::time::Duration;
 
 use super::report::{self, NodeReport};
-use crate::model::{BackupName, Command, Output, Program, Query, Script, script};
+use crate::model::{BackupName, Command, Output, Program, Query};
+use crate::tools::node::installation::{Installation, OwnFile};
+use crate::tools::node::runtime::launcher;
 use crate::tools::{MARK, succeeded};
 
 pub(crate) const FILE: &str = "/usr/local/lib/bricklayer/backup";
 const FOLDERS: &str = "/etc/bricklayer/backups";
-pub(super) const SCRIPT: Script = script!(
-    "backup",
-    "scripts/settings.sh",
-    "../../tools/mount/service-files.sh",
-    "../../tools/node/put.sh",
-    "scripts/repository.sh",
-    "scripts/retention.sh",
-    "scripts/catalog.sh",
-    "scripts/database.sh",
-    "scripts/archive.sh",
-    "scripts/timeline.sh",
-    "scripts/recovery.sh",
-    "scripts/files.sh",
-    "scripts/room.sh",
-    "scripts/quiesce.sh",
-    "scripts/extract.sh",
-    "scripts/restore.sh",
-    "../mariadb/scripts/server.sh",
-    "../mariadb/backup/snapshots.sh",
-    "../mariadb/backup/archive.sh",
-    "../mariadb/backup/recovery.sh",
-    "scripts/jobs.sh",
-);
+
+pub(crate) const INSTALLATION: Installation = Installation {
+    purpose: "run [backups](backups.md) on their schedule, and mount a repository over SSH",
+    files: &[OwnFile::program(FILE, launcher!("backup"))],
+    units: &["bricklayer-backup-*", "bricklayer-repository-*"],
+    state: &[FOLDERS],
+    ..Installation::NOTHING
+};
 
 pub(crate) fn folder(name: &BackupName) -> String {
     format!("{FOLDERS}/{name}")
 }
 
-/// Runs a command of the script that changes the node.
+/// Runs a command of the program that changes the node.
 pub(super) fn run(name: &BackupName, words: &[&str]) -> Command {
     let args = std::iter::once(name.as_str()).chain(words.iter().copied());
     Command::changes(Program::Tool(FILE), args).within(Duration::from_secs(600))

@@ -1,4 +1,4 @@
-//! What a backup needs from a database. The script on the nodes needs a part for each `kind`.
+//! What a backup needs from a database. The program on the nodes needs a `Source` for each `kind`.
 
 use std::collections::BTreeSet;
 
@@ -12,13 +12,13 @@ use crate::tools::node::helpers::Helper;
 pub(crate) type ManualStep = (String, Vec<String>);
 
 pub(crate) trait DatabaseBackup: DatabaseFiles + DatabaseState {
-    /// Selects its part of the script.
+    /// Selects its part of the program.
     fn kind(&self) -> &'static str;
 
     /// The program that makes its backups.
     fn tool(&self) -> Helper;
 
-    /// Its lines in the settings of the script.
+    /// Its lines in the settings of the program.
     fn script_settings(&self, service: &ServiceName) -> Vec<(&'static str, String)>;
 
     /// Reports the settings with which the backup at `path` cannot work.
@@ -32,7 +32,7 @@ pub(crate) trait DatabaseBackup: DatabaseFiles + DatabaseState {
     fn restore_by_hand(&self, spec: &Spec, service: &ServiceName, backup: &BackupName, list: String)
     -> Vec<ManualStep>;
 
-    /// How the script queries the server, for a message.
+    /// How the program queries the server, for a message.
     fn probe(&self) -> &'static str;
 
     /// The command that connects to a copy that was restored to `folder`.

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use crate::desired::roles::Dependencies;
 use crate::desired::{conditions, pacemaker_ids, subjects};
 use crate::model::{BackupName, DesiredGroup, MountName, Observed, Role, ServiceName, UnknownReason, Verb};
 use crate::observed::failures::final_failure;
@@ -11,7 +12,7 @@ use crate::plan::holds;
 use crate::plan::pause::rebalance;
 use crate::plan::planner::Assessment;
 use crate::plan::requests::service;
-use crate::plan::roles::PlanRoles;
+use crate::plan::roles::DependencySteps;
 use crate::tools::pacemaker::{self, DATABASE, Hold, HoldReason};
 use crate::tools::xml::Element;
 
@@ -93,7 +94,7 @@ impl ServiceHold<'_> {
             && configure(&cluster, released, found)
             && let Some(group) = service::group(&cluster, name, found)
         {
-            if let Some(step) = PlanRoles::of(self.cx).dependencies.await_needed(self.cx, pacemaker, name) {
+            if let Some(step) = Dependencies.await_needed(self.cx, pacemaker, name) {
                 found.add_step(step);
                 return false;
             }

@@ -1,4 +1,4 @@
-//! The files from which the script on a node reads its part of the spec.
+//! The files from which the program on a node reads its part of the spec.
 
 use super::lookups::Job;
 use super::program::folder;

@@ -16,7 +16,16 @@ use crate::desired::{Resource, Spec};
 use crate::model::Findings;
 use crate::observed::PlanContext;
 use crate::plan::planner::{Assessment, Planner};
+use crate::tools::node::installation::Installation;
 use state::ContainerImages;
+
+pub(super) const INSTALLATION: Installation = Installation {
+    purpose: "run [containers](containers.md)",
+    units: &["bricklayer-container-*"],
+    state: &["/usr/local/lib/bricklayer/prepare-container-*"],
+    secrets: &["/etc/bricklayer/containers"],
+    ..Installation::NOTHING
+};
 
 pub(super) struct Containers;
 

@@ -12,6 +12,7 @@ mod starts;
 mod state;
 
 use crate::desired::Spec;
+use crate::desired::roles::Dependencies;
 use crate::desired::roles::{Packages, SpecRules};
 use crate::model::{Blocked, Chapter, Condition, Findings, NodeName, PacemakerConfig, ServiceName, Step};
 use crate::observed::PlanContext;
@@ -26,7 +27,7 @@ use crate::tools::node::helpers::Helper;
 use crate::tools::pacemaker::Cib;
 use crate::tools::pacemaker::relations::DependencyGraph;
 
-pub(super) struct Dependencies;
+pub(super) use monitors::INSTALLATION;
 
 impl SpecRules for Dependencies {
     fn check(&self, spec: &Spec, findings: &mut Findings) {

@@ -14,12 +14,17 @@ use crate::model::{
 use crate::observed::failures::describe_failure;
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{PlanContext, gates};
-use crate::plan::files;
 use crate::plan::pacemaker::context::{POLL, RunningCluster};
 use crate::plan::planner::Assessment;
 use crate::tools::node::helpers::{self, Helper};
-use crate::tools::node::write_program;
+use crate::tools::node::installation::{Installation, OwnFile};
 use crate::tools::pacemaker::{self, gateway_rules};
+
+pub(crate) const INSTALLATION: Installation = Installation {
+    purpose: "the resource agent for [`needsMounts`](dependencies.md#mounts-of-all-nodes)",
+    files: &[OwnFile::program(MOUNT_MONITOR_FILE, include_str!("mounted.sh"))],
+    ..Installation::NOTHING
+};
 
 const INTERVAL: Duration = Duration::from_secs(5);
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -97,7 +102,7 @@ pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
         return;
     }
     for node in cx.spec.nodes.keys().filter(|_| !mounts.is_empty()) {
-        files::ensure_text(cx, (MOUNT_MONITOR_FILE, node), include_str!("mounted.sh"), write_program, found);
+        INSTALLATION.assess_files(cx, node, found);
     }
     let seen = PacemakerState::observed(cx);
     let Some(pacemaker) = seen.known() else { return };

@@ -10,12 +10,17 @@ use crate::model::{Condition, Findings, Next, ServiceName};
 use crate::observed::PlanContext;
 use crate::observed::failover::takeover::{Gaps, Takeover};
 use crate::observed::roles::TakeoverCheck;
-use crate::plan::files::ensure_text;
 use crate::plan::planner::{Assessment, Planner};
 use crate::plan::roles::ServiceRequirements;
 use crate::tools::node;
+use crate::tools::node::installation::{Installation, OwnFile};
 
 const AGENT_FILE: &str = "/usr/lib/ocf/resource.d/bricklayer/directory";
+pub(super) const INSTALLATION: Installation = Installation {
+    purpose: "the resource agent for [directories](programs.md#directories)",
+    files: &[OwnFile::program(AGENT_FILE, include_str!("agent.sh"))],
+    ..Installation::NOTHING
+};
 
 pub(super) struct Directories;
 
@@ -54,7 +59,7 @@ impl Planner for Directories {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         if cx.spec.present_services().any(|(_, service)| has_directory(service)) {
             for name in cx.spec.nodes.keys() {
-                ensure_text(cx, (AGENT_FILE, name), include_str!("agent.sh"), node::write_program, found);
+                INSTALLATION.assess_files(cx, name, found);
             }
         }
     }

@@ -5,6 +5,7 @@ use crate::desired::resources::mount::IMAGE_PROGRAM;
 use crate::desired::{Mount, Spec, Volume};
 use crate::model::Chapter;
 use crate::report::runbook::step;
+use crate::tools::node::runtime;
 
 pub(super) fn chapters(spec: &Spec) -> Vec<Chapter> {
     let mounts = spec.mounts.values().filter(|mount| mount.image.is_some());
@@ -54,10 +55,10 @@ fn repair(mount: &Mount) -> Chapter {
 }
 
 fn new_node(spec: &Spec, mount: &Mount) -> Chapter {
-    let [(program, _), (agent, _)] = program::files();
+    let (package, agent) = (runtime::FOLDER, program::AGENT_FILE);
     let says = format!(
-        "Install xfsprogs and e2fsprogs, and copy {program} and {agent} from another node. Before the empty \
-         brick joins the volume, make it sync each write. Otherwise, a power cut can undo writes to the image."
+        "Install xfsprogs and e2fsprogs, and copy {IMAGE_PROGRAM}, {package} and {agent} from another node. \
+         Before the empty brick joins the volume, make it sync each write. Otherwise, a power cut can undo writes to the image."
     );
     let steps = vec![step(says, "the new node", on_bricks(spec, mount, |brick| format!("chattr +S {brick}")))];
     Chapter { title: format!("Prepare a new node for the image on volume {}", mount.volume), steps }

@@ -4,24 +4,29 @@ use super::state::ImageMount;
 use super::{packages, program};
 use crate::model::Next;
 use crate::observed::failover::takeover::{Gaps, Takeover};
-use crate::tools::node;
+use crate::tools::node::runtime::RuntimeState;
+use crate::tools::node::{self, runtime};
 
 pub(super) fn check(&Takeover { cx, name, to, .. }: &Takeover<'_>, gaps: &mut Gaps) {
     if !ImageMount::all(cx).iter().any(|image| image.service == name && image.in_cib() == Some(true)) {
         return;
     }
-    let (facts, files) = (cx.node_facts(to), program::files().map(|(path, _)| path));
+    let facts = cx.node_facts(to);
     let packages = facts
         .known()
         .into_iter()
         .flat_map(|it| packages::needed(cx.spec, it).into_iter().filter(|name| !it.packages.contains_key(*name)));
     let mut missing: Vec<String> = packages.map(|package| format!("the package {package}")).collect();
-    missing.extend(
-        files
-            .into_iter()
-            .filter(|path| gaps.need(&cx.query(to, &node::text_of(path))) == Some(&None))
-            .map(str::to_owned),
-    );
+    for path in program::INSTALLATION.files.iter().map(|file| file.path) {
+        match gaps.need(&cx.query(to, &node::text_of(path))) {
+            Some(None) => missing.push(path.to_owned()),
+            Some(Some(text)) if runtime::is_used_by(text) => {
+                let is_damaged = gaps.need(&cx.query(to, &runtime::state())) == Some(&RuntimeState::Unusable);
+                missing.extend(is_damaged.then(|| runtime::FOLDER.to_owned()));
+            }
+            _ => {}
+        }
+    }
     if !missing.is_empty() {
         gaps.on_node.push(format!("{to} lacks {}: run {}", missing.join(", "), cx.suggest(Next::Apply)));
     }

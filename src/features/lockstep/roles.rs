@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use super::state::{self, MountAgent};
 use super::{choice, planner, recovery, rules, runbook, status, takeover};
+use crate::desired::roles::Lockstep;
 use crate::desired::roles::SpecRules;
 use crate::desired::{MountResource, Service, Spec, Volume};
 use crate::model::{
@@ -22,8 +23,6 @@ use crate::plan::planner::{Assessment, Planner};
 use crate::plan::roles::{LockstepSteps, RecoverySteps, ServiceRequirements};
 use crate::report::roles::{LockstepReport, LockstepRunbook};
 use crate::tools::pacemaker::Cib;
-
-pub(in crate::features) struct Lockstep;
 
 impl SpecRules for Lockstep {
     fn check(&self, spec: &Spec, findings: &mut Findings) {

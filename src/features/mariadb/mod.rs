@@ -22,7 +22,16 @@ use crate::model::Findings;
 use crate::observed::PlanContext;
 use crate::plan::planner::{Assessment, Planner};
 use crate::report::roles::Problems;
+use crate::tools::node::installation::Installation;
 use state::MariadbServer;
+
+pub(super) const INSTALLATION: Installation = Installation {
+    purpose: "run [MariaDB](mariadb.md)",
+    units: &["bricklayer-mariadb-*"],
+    state: &["/usr/local/lib/bricklayer/mariadb-*"],
+    secrets: &["/etc/bricklayer/mariadb"],
+    ..Installation::NOTHING
+};
 
 pub(super) struct MariadbServers;
 

@@ -71,7 +71,7 @@ fn check_neighbours(spec: &Spec, entry: &ServiceResource<'_>, server: &Mariadb, 
     let nodes = spec.eligible_nodes(entry.service);
     for other in all_resources(spec).filter(|other| other.path != entry.path) {
         let name = other.service_name;
-        if name == entry.service_name && spec.as_database::<dyn DatabaseFiles>(other.resource).is_some() {
+        if name == entry.service_name && other.resource.as_database::<dyn DatabaseFiles>().is_some() {
             let hint = "use two services, each with its own mount; or list several `databases` in one server";
             let message = format!("service {name} has another database server, and can have only one");
             findings.error(entry.path.clone(), "second-database", message, hint);

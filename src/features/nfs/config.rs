@@ -9,6 +9,7 @@ use crate::desired::resources::files::{OnChange, ProgramFile, ProgramFiles, gene
 use crate::desired::resources::nfs::{CHECK_FILE, Nfs, NfsExport, UNIT};
 use crate::desired::rules::services::ServiceResource;
 use crate::model::ShareName;
+use crate::tools::node::runtime::launcher;
 
 const FOLDER: &str = "/etc/bricklayer/nfs";
 
@@ -35,7 +36,7 @@ pub(super) fn files(spec: &Spec, entry: &ServiceResource<'_>, nfs: &Nfs) -> Prog
         ),
         (format!("{FOLDER}/names"), needs_restart(names)),
         (format!("{FOLDER}/exports.conf"), ProgramFile::of_text(exports, OnChange::Reload)),
-        (CHECK_FILE.to_owned(), ProgramFile::of_script(include_str!("check.py"))),
+        (CHECK_FILE.to_owned(), ProgramFile::of_script(launcher!("nfs"))),
     ])
 }
 

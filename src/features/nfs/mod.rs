@@ -8,10 +8,23 @@ mod rules;
 
 use crate::desired::generated_files::GeneratedFiles;
 use crate::desired::resources::files::ProgramFiles;
+use crate::desired::resources::nfs::CHECK_FILE;
 use crate::desired::roles::SpecRules;
 use crate::desired::rules::services::{ServiceResource, all_resources};
+use crate::desired::subjects;
 use crate::desired::{Resource, Spec};
 use crate::model::Findings;
+use crate::observed::PlanContext;
+use crate::plan::installation::ensure_runtime;
+use crate::plan::planner::{Assessment, Planner};
+use crate::tools::node::installation::Installation;
+
+pub(super) const INSTALLATION: Installation = Installation {
+    purpose: "run the [NFS server](nfs.md)",
+    units: &["bricklayer-nfs.service"],
+    state: &[CHECK_FILE, "/etc/bricklayer/nfs"],
+    ..Installation::NOTHING
+};
 
 pub(super) struct NfsServers;
 
@@ -21,6 +34,18 @@ impl SpecRules for NfsServers {
             if let Resource::Nfs(nfs) = entry.resource {
                 rules::check(&entry, nfs, findings);
             }
+        }
+    }
+}
+
+/// Runs after the planner of the files, because the check among them needs the Python package.
+impl Planner for NfsServers {
+    fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
+        let servers =
+            all_resources(cx.spec).filter(|it| matches!(it.resource, Resource::Nfs(_)) && !it.service.is_omitted);
+        for node in servers.flat_map(|it| cx.spec.eligible_nodes(it.service)) {
+            let installed = ensure_runtime(cx, node, found);
+            found.delay(&installed, |step| step.subject == subjects::file(CHECK_FILE, node));
         }
     }
 }

@@ -63,7 +63,7 @@ impl NotifierPlanner<'_> {
             ensure_text(cx, (SPEC_FILE, node), &format!("{}\n", cx.intent.arguments.file_name()), node::write, found);
         }
         // Pacemaker's package depends on Python.
-        program::job().assess(cx, node, &conditions::package_installed(node, pacemaker::DAEMON), found);
+        program::INSTALLATION.assess(cx, node, &conditions::package_installed(node, pacemaker::DAEMON), found);
         for step in &mut found.steps[first..] {
             step.requires.push(conditions::file_written(SITE_FILE, node));
         }

@@ -1,4 +1,3 @@
 # remove-notify: removes all channels and their program.
 set -eu
-remove_notifier
-systemctl daemon-reload
+remove_owned

@@ -52,15 +52,19 @@ fn problem(cx: &PlanContext<'_>, node: &NodeName) -> Option<String> {
         Observed::Pending(_) => return None,
         Observed::Unknown(why) => return Some(format!("the notifications of {node} could not be checked: {why}")),
     };
-    let job = program::job();
-    if job.is_off(cx, node) || state::is_outdated(cx, node) {
+    if program::INSTALLATION.is_off(cx, node) || state::is_outdated(cx, node) {
         return Some(format!(
             "the notifications of {node} are not set up as in the spec: run {}",
             cx.suggest(Next::Apply)
         ));
     }
     let uptime = cx.node_facts(node).known()?.uptime;
-    let active_for = job.observe(cx, node).known()?.values().map(|unit| unit.active_for(uptime)).reduce(f64::min)?;
+    let active_for = program::INSTALLATION
+        .observe_triggers(cx, node)
+        .known()?
+        .values()
+        .map(|unit| unit.active_for(uptime))
+        .reduce(f64::min)?;
     (active_for > LONGEST_IDLE && state.idle.is_none_or(|idle| idle > LONGEST_IDLE))
         .then(|| format!("{node} does not look for incidents: run `journalctl -u bricklayer-notify` there"))
 }

@@ -8,10 +8,19 @@ use crate::model::{NodeName, Verb};
 use crate::observed::PlanContext;
 use crate::plan::files::{ensure_absent, ensure_text};
 use crate::plan::planner::Assessment;
+use crate::tools::node::installation::{Installation, OwnFile};
 use crate::tools::node::{self, Family};
 
 const PROGRAM_FILE: &str = "/usr/local/lib/bricklayer/dpkg";
 const SETTINGS_FILE: &str = "/etc/apt/apt.conf.d/61bricklayer";
+
+pub(super) const INSTALLATION: Installation = Installation {
+    purpose: "let apt update [packages with data below `/var`](programs.md#packages-with-data-below-var)",
+    files: &[OwnFile::program(PROGRAM_FILE, include_str!("dpkg.sh"))],
+    state: &[SETTINGS_FILE],
+    ends_with_membership: true,
+    ..Installation::NOTHING
+};
 
 pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     for name in cx.spec.nodes.keys().filter(|_| cx.spec.has_manager()) {
@@ -37,7 +46,7 @@ fn settings(spec: &Spec, node: &NodeName) -> Option<String> {
 }
 
 fn install(cx: &PlanContext<'_>, name: &NodeName, settings: &str, found: &mut Assessment) {
-    ensure_text(cx, (PROGRAM_FILE, name), include_str!("dpkg.sh"), node::write_program, found);
+    INSTALLATION.assess_files(cx, name, found);
     ensure_text(cx, (SETTINGS_FILE, name), settings, node::write, found);
     let [program, settings] = [PROGRAM_FILE, SETTINGS_FILE].map(|path| conditions::file_written(path, name));
     let installation = subjects::node(name).step_id(Verb::Install);

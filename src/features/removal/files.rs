@@ -2,6 +2,7 @@
 
 use super::state::{Remains, trace_names, volume_of};
 use super::steps::on_node;
+use crate::features::installations::OF_MEMBER;
 use crate::model::{Difference, Findings, SpecPath, Step, Verb};
 use crate::tools::{corosync, node};
 
@@ -45,7 +46,7 @@ impl Remains<'_> {
                 &self.member(name),
                 Verb::Delete,
                 summary,
-                node::retire(false, []),
+                node::retire(false, [], &OF_MEMBER),
                 "the cluster cannot start again",
             )
             .because(Difference::ended(corosync::KEY, "key of the cluster"))

@@ -4,11 +4,12 @@ use std::time::Duration;
 
 use super::state::Remains;
 use super::steps::on_node;
+use crate::desired::roles::Lockstep;
 use crate::desired::subjects;
 use crate::features::lockstep::program as lockstep;
 use crate::model::{Difference, Lane, Place, Risk, Role, Sentence, ServiceName, Step, Subject, SubjectKind, Verb};
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::roles::StateRoles;
+use crate::observed::roles::LockstepState;
 use crate::plan::planner::POLL;
 use crate::tools::{node, pacemaker, systemd};
 
@@ -56,7 +57,7 @@ impl Remains<'_> {
     pub(super) fn await_replicas(&self) -> Option<Step> {
         let name = self.outdated_volume()?;
         let summary = format!("both replicas of volume {name} to be up to date");
-        let resync = StateRoles::of(self.cx).lockstep.running_resync(self.cx, name);
+        let resync = Lockstep.running_resync(self.cx, name);
         Some(Step::wait(&Subject::new(SubjectKind::Volume, name), Verb::Heal, summary, POLL).during(resync))
     }
 

@@ -2,13 +2,24 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::features::installations::OF_CLUSTER;
 use crate::model::{Command, Output, Program, Query, ReadError, Script, script};
 use crate::tools::{rows, succeeded};
 
-const QUERY_TRACES: Script =
-    script!("query-traces", "../tls/scripts/files.sh", "scripts/traces.sh", "scripts/query-traces.sh");
-const REMOVE_TRACES: Script =
-    script!("remove-traces", "../tls/scripts/files.sh", "scripts/traces.sh", "scripts/remove-traces.sh");
+const QUERY_TRACES: Script = script!(
+    "query-traces",
+    "../../tools/node/owned.sh",
+    "../tls/scripts/files.sh",
+    "scripts/traces.sh",
+    "scripts/query-traces.sh"
+);
+const REMOVE_TRACES: Script = script!(
+    "remove-traces",
+    "../../tools/node/owned.sh",
+    "../tls/scripts/files.sh",
+    "scripts/traces.sh",
+    "scripts/remove-traces.sh"
+);
 
 /// What is on the disk of a node. The daemons cannot report it, because a removal stops them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -41,11 +52,14 @@ impl TraceNames<'_> {
     }
 
     pub(super) fn query(&self) -> Query<Traces> {
-        Query { command: Command::reads(Program::Script(QUERY_TRACES), self.arguments()), read }
+        Query {
+            command: Command::reads(Program::Script(QUERY_TRACES), self.arguments()).with_input(&*OF_CLUSTER),
+            read,
+        }
     }
 
     pub(super) fn remove(&self) -> Command {
-        Command::changes(Program::Script(REMOVE_TRACES), self.arguments())
+        Command::changes(Program::Script(REMOVE_TRACES), self.arguments()).with_input(&*OF_CLUSTER)
     }
 }
 

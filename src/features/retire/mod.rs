@@ -9,6 +9,7 @@ mod state;
 
 use std::time::Duration;
 
+use super::installations::OF_MEMBER;
 use super::tls::program as tls;
 use crate::desired::conditions;
 use crate::model::{
@@ -192,7 +193,7 @@ impl RetiredNode<'_> {
         let devices = spec.fence_devices.keys().chain(&spec.absent.fence_devices).map(FenceDeviceName::as_str);
         let summary = Sentence::new("disable the daemons and delete the keys").on(self.name);
         let step = self
-            .run(Verb::Delete, summary, node::retire(machine.may_stop_glusterd, devices))
+            .run(Verb::Delete, summary, node::retire(machine.may_stop_glusterd, devices, &OF_MEMBER))
             .because(Difference::ended(corosync::KEY, "key of the cluster"))
             .at_risk(Risk::Disruptive, format!("{} can no longer join the cluster", self.name));
         let earlier = [SubjectState::OutOfTheCluster, SubjectState::Off, SubjectState::Unmounted, SubjectState::Gone];

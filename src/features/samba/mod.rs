@@ -15,6 +15,15 @@ use crate::desired::{Resource, Spec};
 use crate::model::Findings;
 use crate::observed::PlanContext;
 use crate::plan::planner::{Assessment, Planner};
+use crate::tools::node::installation::Installation;
+
+pub(super) const INSTALLATION: Installation = Installation {
+    purpose: "run [Samba](samba.md)",
+    units: &["bricklayer-samba.service"],
+    state: &["/usr/local/lib/bricklayer/prepare-samba"],
+    secrets: &["/etc/bricklayer/samba"],
+    ..Installation::NOTHING
+};
 
 pub(super) struct SambaServers;
 

@@ -1,35 +1,32 @@
 //! The files that the supervisor needs on a node.
 
-use std::sync::LazyLock;
+use crate::tools::node::Family;
+use crate::tools::node::installation::{Installation, OwnFile};
+use crate::tools::node::runtime::launcher;
 
-use crate::tools::node::{Family, python};
-
-pub(super) const PROGRAM_FILE: &str = "/usr/local/lib/bricklayer/supervisor";
 pub(crate) const UNIT: &str = "bricklayer-supervisor.service";
+pub(super) const CHECKS_FILE: &str = "/etc/bricklayer/checks.json";
 
-const MODULES: [&str; 9] = [
-    include_str!("supervisor/process.py"),
-    include_str!("supervisor/storage_clock.py"),
-    include_str!("supervisor/postgresql.py"),
-    include_str!("supervisor/memory.py"),
-    include_str!("supervisor/logs.py"),
-    include_str!("supervisor/cluster.py"),
-    include_str!("supervisor/probes.py"),
-    include_str!("supervisor/checks.py"),
-    include_str!("supervisor/__main__.py"),
+pub(super) const PROGRAM: OwnFile = OwnFile::program("/usr/local/lib/bricklayer/supervisor", launcher!("supervisor"));
+pub(super) const OF_SYSTEMD: [OwnFile; 2] = [
+    OwnFile::plain("/etc/systemd/system/bricklayer-supervisor.service", include_str!("supervisor.service")),
+    OwnFile::plain("/etc/systemd/system/pacemaker.service.d/bricklayer.conf", include_str!("pacemaker.conf")),
 ];
+const OF_APT: OwnFile = OwnFile::plain("/etc/apt/apt.conf.d/60bricklayer", include_str!("apt.conf"));
 
-pub(super) static PROGRAM: LazyLock<String> =
-    LazyLock::new(|| python::single_file(include_str!("supervisor/__init__.py"), &MODULES));
+pub(crate) const INSTALLATION: Installation = Installation {
+    purpose: "run [checks](programs.md#a-check), limit [logs](#logs), and handle \
+              [a database that hangs](failures.md#postgresql-hangs), \
+              [a lack of memory](failures.md#a-node-runs-out-of-memory), \
+              [a shutdown](power-outage.md#a-shutdown-without-cluster-stop) and \
+              [package updates](update-nodes.md#updates-without-bricklayer). An adopted cluster gets these only on \
+              the nodes of a `postgresql` resource or of a resource with a check.",
+    files: &[PROGRAM, OF_SYSTEMD[0], OF_SYSTEMD[1], OF_APT],
+    state: &[CHECKS_FILE],
+    ends_with_membership: true,
+    ..Installation::NOTHING
+};
 
-/// The paths and texts of the files that systemd reads.
-pub(super) const OF_SYSTEMD: [(&str, &str); 2] = [
-    ("/etc/systemd/system/bricklayer-supervisor.service", include_str!("supervisor.service")),
-    ("/etc/systemd/system/pacemaker.service.d/bricklayer.conf", include_str!("pacemaker.conf")),
-];
-
-/// The paths and texts of all files for a node of `family`.
-pub(crate) fn all(family: Family) -> impl Iterator<Item = (&'static str, &'static str)> {
-    let of_apt = (family == Family::Debian).then_some(("/etc/apt/apt.conf.d/60bricklayer", include_str!("apt.conf")));
-    [(PROGRAM_FILE, PROGRAM.as_str())].into_iter().chain(OF_SYSTEMD).chain(of_apt)
+pub(crate) fn all(family: Family) -> impl Iterator<Item = &'static OwnFile> {
+    INSTALLATION.files.iter().filter(move |file| family == Family::Debian || file.path != OF_APT.path)
 }

@@ -14,9 +14,8 @@ use crate::desired::{Spec, conditions};
 use crate::model::{Next, NodeName, Step};
 use crate::observed::corosync::CorosyncState;
 use crate::observed::{PlanContext, systemd_units};
-use crate::plan::files::ensure_text;
+use crate::plan::installation::activate;
 use crate::plan::planner::{Assessment, Planner};
-use crate::plan::units::activate;
 use crate::report::roles::Notices;
 use crate::tools::{node, pacemaker};
 use files::UNIT;
@@ -33,9 +32,7 @@ impl Planner for Supervisor {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         for name in nodes(cx) {
             let family = cx.node_facts(name).known().map_or(node::Family::Other, |facts| facts.family);
-            for (path, text) in files::all(family) {
-                ensure_text(cx, (path, name), text, node::write, found);
-            }
+            files::all(family).for_each(|file| file.assess(cx, name, found));
             let step = start(cx, name, found);
             found.steps.extend(step);
         }
@@ -76,11 +73,11 @@ fn start(cx: &PlanContext<'_>, name: &NodeName, found: &Assessment) -> Option<St
     let units = systemd_units::of_node(cx, name);
     let units = units.known()?;
     let unit = units.get(UNIT)?;
-    let written = files::OF_SYSTEMD.map(|(path, _)| conditions::file_written(path, name));
+    let written = files::OF_SYSTEMD.map(|file| conditions::file_written(file.path, name));
     let is_outdated = units.get(systemd_units::PACEMAKER).is_some_and(|unit| unit.needs_reload)
         || written.iter().any(|condition| found.is_planned(condition));
     let step = activate((UNIT, name), "the supervisor", unit, is_outdated)?
-        .requires(conditions::file_written(files::PROGRAM_FILE, name))
+        .requires(conditions::file_written(files::PROGRAM.path, name))
         // Its package depends on Python.
         .requires(conditions::package_installed(name, pacemaker::DAEMON));
     Some(written.into_iter().fold(step, Step::requires))

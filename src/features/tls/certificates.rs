@@ -36,7 +36,7 @@ impl Planner for Certificates {
                 issuer.assess(purpose, names, found);
             }
             if tls.is_wanted {
-                program::renewal().assess(cx, node, &steps::issued(Purpose::Gluster, node), found);
+                program::INSTALLATION.assess(cx, node, &steps::issued(Purpose::Gluster, node), found);
             }
         }
         authorities::forget_older(cx, &tls, signer, found);

@@ -6,7 +6,7 @@ use super::report::{Generation, NodeTls, Purpose};
 use crate::model::{
     AbsPath, ClusterName, Command, NodeName, Output, Program, Query, ReadError, Script, SecretRef, script,
 };
-use crate::plan::units::RecurringJob;
+use crate::tools::node::installation::{Installation, OwnFile, owned};
 use crate::tools::{node, rows, succeeded};
 
 const QUERY_TLS: Script =
@@ -65,7 +65,8 @@ const SWITCH_TLS: Script = script!(
     "../../tools/node/put.sh",
     "scripts/switch-tls.sh"
 );
-const REMOVE_TLS: Script = script!("remove-tls", "scripts/files.sh", "scripts/remove-tls.sh");
+const REMOVE_TLS: Script =
+    script!("remove-tls", "../../tools/node/owned.sh", "scripts/files.sh", "scripts/remove-tls.sh");
 
 pub(crate) const FOLDER: &str = "/etc/bricklayer/tls";
 pub(super) const SWITCH_FILE: &str = "/run/bricklayer/tls-switch";
@@ -76,16 +77,18 @@ pub(crate) const CERTIFICATE_DAYS: i64 = 3 * 365;
 /// A certificate or an authority is replaced once it has fewer days left.
 pub(super) const RENEWAL_DAYS: i64 = 2 * 365;
 
-pub(super) fn renewal() -> RecurringJob {
-    RecurringJob {
-        programs: vec![("/usr/local/lib/bricklayer/certificates", CERTIFICATES.text)],
-        unit_files: &[
-            ("/etc/systemd/system/bricklayer-certificates.service", include_str!("certificates.service")),
-            ("/etc/systemd/system/bricklayer-certificates.timer", include_str!("certificates.timer")),
-        ],
-        triggers: &[("bricklayer-certificates.timer", "the timer that renews the certificates")],
-    }
-}
+/// A node loses it in a step of its own, which also removes the links to its keys.
+pub(crate) const INSTALLATION: Installation = Installation {
+    purpose: "the keys and certificates for [TLS](security.md), and [their renewal](security.md#renew-and-replace-keys)",
+    files: &[
+        OwnFile::program("/usr/local/lib/bricklayer/certificates", CERTIFICATES.text),
+        OwnFile::plain("/etc/systemd/system/bricklayer-certificates.service", include_str!("certificates.service")),
+        OwnFile::plain("/etc/systemd/system/bricklayer-certificates.timer", include_str!("certificates.timer")),
+    ],
+    triggers: &[("bricklayer-certificates.timer", "the timer that renews the certificates")],
+    state: &["/run/bricklayer-tls-records", FOLDER],
+    ..Installation::NOTHING
+};
 
 pub(super) fn on_or_off(is_on: bool) -> &'static str {
     if is_on { "on" } else { "off" }
@@ -191,7 +194,7 @@ pub(super) fn switch<'a>(with_tls: bool, volumes: impl IntoIterator<Item = &'a s
 }
 
 pub(crate) fn remove() -> Command {
-    Command::changes(Program::Script(REMOVE_TLS), [""; 0])
+    Command::changes(Program::Script(REMOVE_TLS), [""; 0]).with_input(owned(&[INSTALLATION]))
 }
 
 #[cfg(test)]
@@ -200,6 +203,6 @@ mod tests {
 
     #[test]
     fn the_timer_renews_a_certificate_when_and_as_apply_would() {
-        assert!(renewal().unit_files[0].1.contains(&format!(" renew {RENEWAL_DAYS} {CERTIFICATE_DAYS}\n")));
+        assert!(INSTALLATION.files[1].text.contains(&format!(" renew {RENEWAL_DAYS} {CERTIFICATE_DAYS}\n")));
     }
 }

@@ -33,7 +33,7 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
             "authority {next} is prepared, and the next {disruptive} changes to it; give the clients new files first"
         ));
     }
-    let unattended = tls.nodes.iter().filter(|(name, node)| node.is_on && program::renewal().is_off(cx, name));
+    let unattended = tls.nodes.iter().filter(|(name, node)| node.is_on && program::INSTALLATION.is_off(cx, name));
     status.notices.extend(unattended.map(|(name, _)| format!("{name} does not renew its certificates: run {apply}")));
     let missing = tls.nodes.iter().filter_map(|(name, node)| missing_file(&tls, name, node));
     degraded.extend(missing.map(|problem| format!("{problem}; run {apply}")));

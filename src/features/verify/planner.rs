@@ -11,7 +11,6 @@ use crate::model::{
     VolumeName,
 };
 use crate::observed::PlanContext;
-use crate::plan::files;
 use crate::plan::planner::{Assessment, Planner};
 use crate::tools::{gluster, node};
 
@@ -34,7 +33,7 @@ impl Planner for VerifyTimers {
             }
         }
         for node in with_program {
-            files::ensure_text(cx, (program::FILE, node), &program::TEXT, node::write_program, found);
+            program::INSTALLATION.assess_files(cx, node, found);
         }
     }
 }

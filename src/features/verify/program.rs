@@ -1,28 +1,27 @@
 //! The program on the nodes, and its command lines. `README.md` describes them.
 
-use std::sync::LazyLock;
-
 use crate::desired::sections::verify::{ReadRate, VerifySchedule};
 use crate::model::{Command, Program, Script, VolumeName, script};
-use crate::tools::node;
+use crate::tools::node::installation::{Installation, OwnFile};
+use crate::tools::node::runtime::launcher;
+use crate::tools::node::{self, runtime};
 
 pub(crate) const FILE: &str = "/usr/local/lib/bricklayer/verify";
 const REMOVE: Script = script!("remove-verify", "remove-verify.sh");
-const HEAD: &str = concat!("#!/usr/bin/python3 -I\n", include_str!("verifier/__init__.py"));
-const MODULES: [&str; 8] = [
-    include_str!("verifier/tree.py"),
-    include_str!("verifier/pace.py"),
-    include_str!("verifier/contents.py"),
-    include_str!("verifier/comparison.py"),
-    include_str!("verifier/bricks.py"),
-    include_str!("verifier/repair.py"),
-    include_str!("verifier/job.py"),
-    include_str!("verifier/__main__.py"),
-];
-pub(super) static TEXT: LazyLock<String> = LazyLock::new(|| node::python::single_file(HEAD, &MODULES));
 
-pub(crate) fn install() -> Command {
-    node::write_program(FILE, &TEXT)
+const LAUNCHER: OwnFile = OwnFile::program(FILE, launcher!("verify"));
+pub(crate) const INSTALLATION: Installation = Installation {
+    purpose: "[compare and repair replicas](verify.md)",
+    files: &[LAUNCHER],
+    units: &["bricklayer-verify-*", "bricklayer-compare-*"],
+    state: &["/var/lib/bricklayer/verify"],
+    ends_with_membership: true,
+    ..Installation::NOTHING
+};
+
+/// For a comparison that no plan has prepared.
+pub(crate) fn install() -> [Command; 2] {
+    [runtime::install(), node::write_program(FILE, LAUNCHER.text)]
 }
 
 /// Starts a job. For a repair, `repair` has the folder for the saved versions, and the host names of the node's bricks.

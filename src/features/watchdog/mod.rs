@@ -13,14 +13,20 @@ use std::time::Duration;
 
 use crate::desired::Spec;
 use crate::desired::roles::SpecRules;
+use crate::desired::roles::Watchdogs;
 use crate::model::{Chapter, Findings, Step};
 use crate::observed::PlanContext;
 use crate::plan::planner::{Assessment, Planner};
 use crate::plan::roles::{ClusterCheck, WatchdogWait};
 use crate::report::roles::{Chapters, Problems};
+use crate::tools::node::installation::Installation;
 use state::WatchdogState;
 
-pub(super) struct Watchdogs;
+pub(super) const INSTALLATION: Installation = Installation {
+    purpose: "load the kernel module of the [watchdog](fencing.md#a-watchdog)",
+    state: &["/etc/systemd/system/sbd.service.d/bricklayer.conf"],
+    ..Installation::NOTHING
+};
 
 impl SpecRules for Watchdogs {
     fn check(&self, spec: &Spec, findings: &mut Findings) {

@@ -80,6 +80,7 @@ pub(super) fn has_module(module: &ModuleName) -> Query<bool> {
 
 pub(super) fn load(module: &ModuleName, device: &str) -> Command {
     Command::changes(Program::Script(SBD), ["load", module.as_str(), device])
+        .with_input(format!(include_str!("sbd.conf"), module = module))
 }
 
 /// Stops and starts the cluster on a node. Afterwards, sbd runs with its current settings if it is enabled.

@@ -1,6 +1,6 @@
 # sbd query                     prints the settings of sbd, and the watchdogs of the node.
 # sbd configure DEVICE SECONDS  writes these settings, and enables sbd. All other lines of its file stay.
-# sbd load MODULE DEVICE        loads the kernel module of a watchdog, now and before each start of sbd.
+# sbd load MODULE DEVICE        loads the kernel module of a watchdog, and installs the drop-in on standard input.
 # sbd restart                   stops and starts Corosync, Pacemaker and the daemons that depend on them.
 set -eu
 drop_in=/etc/systemd/system/sbd.service.d/bricklayer.conf
@@ -44,7 +44,7 @@ load() {
   fi
   (umask 022 && mkdir -p -- "${drop_in%/*}")
   sync -- "${drop_in%/*/*}"
-  printf '# bricklayer: the driver of the watchdog\n[Service]\nExecStartPre=-modprobe %s\n' "$1" | put "$drop_in" 0644
+  (put "$drop_in" 0644)
   systemctl daemon-reload
 }
 

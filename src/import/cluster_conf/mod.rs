@@ -22,7 +22,7 @@ use super::password_files::SecretFiles;
 use super::source::{ImportError, SourceFile};
 use crate::desired::{Spec, SshSpec, TransportSpec};
 use crate::model::{ClusterName, SpecPath};
-use crate::{features, spec};
+use crate::spec;
 use attributes::{flag, text};
 use failover_domains::ImportedDomains;
 use fencing::FenceDevices;
@@ -54,7 +54,7 @@ pub(crate) fn import(file: &SourceFile<'_>, mut secrets: SecretFiles) -> Result<
         fence_levels: fencing.levels,
         failover_domains: domains.domains,
         services: services.services,
-        ..Spec::new(cluster_name(root, &mut log), TransportSpec::Ssh(SshSpec::default()), features::ALL)
+        ..Spec::new(cluster_name(root, &mut log), TransportSpec::Ssh(SshSpec::default()))
     };
     // The rules below would take long for a spec that cannot be read anyway.
     if spec::write(&spec, log.comments()).len() > spec::MAX_SIZE {

@@ -33,7 +33,6 @@ use super::source::SourceFile;
 use super::{Draft, ImportError, SecretFiles};
 use crate::desired::resources::mount::{IMAGE_AGENT, LOCKSTEP_AGENT};
 use crate::desired::{Corosync, Node, QuorumDevice, Spec, SshSpec, TransportSpec};
-use crate::features;
 use crate::features::watchdog::sbd::Sbd;
 use crate::model::{ClusterName, ImportResult, ImportedElement, NodeName, canonical_host};
 use crate::tools::gluster::quota::DirectoryLimits;
@@ -169,7 +168,7 @@ fn has_own_agent(element: &Element) -> bool {
 
 fn empty_spec(transport: SshSpec) -> Spec {
     let cluster = ClusterName::new("cluster01").expect("a valid name");
-    Spec::new(cluster, TransportSpec::Ssh(transport), features::ALL)
+    Spec::new(cluster, TransportSpec::Ssh(transport))
 }
 
 impl<'a> SpecBuilder<'a> {

@@ -8,9 +8,10 @@ pub(crate) mod takeover;
 
 use super::corosync::CorosyncState;
 use super::pacemaker::PacemakerState;
-use super::roles::StateRoles;
 use super::{PlanContext, database, systemd_units};
+use crate::desired::roles::Dependencies;
 use crate::model::NodeName;
+use crate::observed::roles::DependencyState;
 use crate::tools::systemd::Unit;
 use takeover::Takeover;
 
@@ -29,7 +30,7 @@ pub(crate) fn of_all_services<'a>(cx: &'a PlanContext<'a>, pacemaker: &'a Pacema
         let others = cx.spec.eligible_nodes(service).into_iter().filter(|node| *node != from);
         all.extend(others.map(|to| Takeover { cx, pacemaker, name, service, from, to }.check()));
     }
-    StateRoles::of(cx).dependencies.limit_failovers(pacemaker, &mut all);
+    Dependencies.limit_failovers(pacemaker, &mut all);
     all
 }
 

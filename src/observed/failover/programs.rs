@@ -4,9 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::takeover::{Gaps, Takeover};
 use crate::desired::database::DatabaseFiles;
+use crate::desired::roles::Lockstep;
 use crate::desired::{Ip, Resource, Service, Spec, lockstep, packages};
 use crate::model::{Next, NodeName, ServiceName};
 use crate::observed::pacemaker::PacemakerState;
+use crate::observed::roles::LockstepState;
 use crate::observed::roles::StateRoles;
 use crate::observed::{PlanContext, agent_secrets, systemd_units};
 use crate::tools::node::{self, network};
@@ -29,7 +31,7 @@ pub(super) fn check(takeover: &Takeover<'_>, gaps: &mut Gaps) {
             check_network(takeover, ip, gaps);
         }
     }
-    for feature in StateRoles::of(cx).takeover_checks {
+    for feature in StateRoles::get().takeover_checks {
         feature.check_takeover(takeover, gaps);
     }
 }
@@ -57,8 +59,7 @@ fn check_installation(takeover: &Takeover<'_>, gaps: &mut Gaps) {
         let lacking = packages::of_service(cx.spec, service, facts).filter(|it| !facts.packages.contains_key(*it));
         missing.extend(lacking.map(|package| format!("the package {package}")));
     }
-    let has_lockstep =
-        service.volumes(cx.spec).any(|(volume, _)| StateRoles::of(cx).lockstep.has_agent(&pacemaker.cib, volume));
+    let has_lockstep = service.volumes(cx.spec).any(|(volume, _)| Lockstep.has_agent(&pacemaker.cib, volume));
     let mut files: Vec<String> = has_lockstep.then(|| lockstep::AGENT_FILE.to_owned()).into_iter().collect();
     files.extend(database_files(cx.spec, name));
     missing.extend(files.into_iter().filter(|path| gaps.need(&cx.query(to, &node::text_of(path))) == Some(&None)));

@@ -1,11 +1,12 @@
 //! Whether the volumes of a service are complete and writable without the node that runs it.
 
 use super::takeover::{Gaps, Takeover};
+use crate::desired::roles::Lockstep;
 use crate::desired::{Brick, HealGate, Volume};
 use crate::model::VolumeName;
 use crate::observed::gates::has_rule;
 use crate::observed::gluster::GlusterState;
-use crate::observed::roles::StateRoles;
+use crate::observed::roles::LockstepState;
 use crate::observed::{brick_health, system_disks, systemd_units};
 use crate::tools::disks::filesystems;
 use crate::tools::gluster::pool;
@@ -27,7 +28,7 @@ pub(super) fn check(takeover: &Takeover<'_>, gaps: &mut Gaps) {
         let gate = heal_gate::attribute(name.as_str());
         let is_gated = service.heal_gate == HealGate::Strict && has_rule(pacemaker, service_name, &gate);
         let is_closed = is_gated && !pacemaker.cib.is_open(to.as_str(), &gate);
-        let gap = StateRoles::of(cx).lockstep.takeover_gap(takeover, name, volume, gaps);
+        let gap = Lockstep.takeover_gap(takeover, name, volume, gaps);
         let gap = gap.or_else(|| brick_gap(takeover, &gluster, name, volume, gaps));
         gaps.in_cluster.extend(gap.or_else(|| is_closed.then(|| format!("volume {name} is not healed on {to}"))));
     }

@@ -2,15 +2,16 @@
 //! are healed. Their own units are disabled.
 
 use super::conditions::join_files_written;
+use crate::desired::roles::Lockstep;
 use crate::desired::{Spec, Start, VolumeState, conditions, corosync_conf, subjects};
 use crate::model::{Difference, NodeName, Place, Sentence, Step, Verb, VolumeName};
 use crate::observed::corosync::{CorosyncState, NodeMembership};
-use crate::observed::roles::StateRoles;
+use crate::observed::roles::LockstepState;
 use crate::observed::{PlanContext, systemd_units};
 use crate::plan::planner::Assessment;
 use crate::plan::volumes::has_wrong_shape;
 use crate::plan::{files, split_brain};
-use crate::tools::corosync::join_unit::{self, JoinUnit, SCRIPT_FILE, UNIT, UNIT_FILE};
+use crate::tools::corosync::join_unit::{self, JoinUnit, UNIT, UNIT_FILE};
 use crate::tools::{node, systemd};
 
 /// The number of seconds after which a node joins even if it is not healed.
@@ -24,7 +25,7 @@ pub(super) fn assess(state: &CorosyncState<'_>, found: &mut Assessment) {
         match corosync_conf::start(state.spec()) {
             Start::OnBoot => remove(state, name, membership, found),
             Start::AfterHeal => {
-                files::ensure_text(state.cx, (SCRIPT_FILE, name), join_unit::script(), node::write, found);
+                join_unit::INSTALLATION.assess_files(state.cx, name, found);
                 write_unit(state.cx, name, found);
                 enable(state, name, membership, found);
             }
@@ -43,9 +44,7 @@ fn write_unit(cx: &PlanContext<'_>, name: &NodeName, found: &mut Assessment) {
         // The unit lists the volumes that the node has bricks of, and these stay as they are.
         return found.met(conditions::file_written(UNIT_FILE, name));
     }
-    let before = unit_with(cx.spec, name, |volume| {
-        StateRoles::of(cx).lockstep.awaits_switch(cx, volume, &cx.spec.volumes[volume])
-    });
+    let before = unit_with(cx.spec, name, |volume| Lockstep.awaits_switch(cx, volume, &cx.spec.volumes[volume]));
     if seen.known().is_some_and(|seen| seen.as_ref() == Some(&before)) {
         found.met(conditions::file_written(UNIT_FILE, name));
         return found.add_step(step.requires(conditions::pacemaker_configured(cx.spec)));

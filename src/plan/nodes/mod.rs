@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use super::planner::{Assessment, POLL, Planner};
 use super::roles::PlanRoles;
-use super::{files, split_brain};
+use super::split_brain;
 use crate::desired::{conditions, packages, subjects};
 use crate::model::{
     Cause, Condition, Difference, NodeName, Observed, Phrase, Place, Sentence, SpecPath, Step, UnknownReason, Verb,
@@ -14,7 +14,7 @@ use crate::model::{
 use crate::observed::pacemaker::is_standby;
 use crate::observed::systemd_units::{self, Units};
 use crate::observed::{PlanContext, drained};
-use crate::tools::node::host::{NEEDRESTART_FILE, NEEDRESTART_TEXT};
+use crate::tools::node::host::NEEDRESTART;
 use crate::tools::node::{self, Family, NodeFacts};
 use crate::tools::{corosync, gluster, guard, systemd};
 
@@ -34,7 +34,7 @@ impl Planner for NodeBasics {
                     release_hold(name, &facts, found);
                     install(cx, name, &facts, found);
                     if facts.packages.contains_key(packages::NEEDRESTART) {
-                        files::ensure_text(cx, (NEEDRESTART_FILE, name), NEEDRESTART_TEXT, node::write, found);
+                        NEEDRESTART.assess_files(cx, name, found);
                     }
                     if packages::needs_gluster(cx.spec) {
                         glusterd(cx, name, &units, found);
@@ -104,7 +104,7 @@ fn install(cx: &PlanContext<'_>, name: &NodeName, facts: &NodeFacts, found: &mut
         return other_family(cx, name, facts, found);
     }
     missing
-        .retain(|package| !PlanRoles::of(cx).install_order.iter().any(|feature| feature.postpones(cx, facts, package)));
+        .retain(|package| !PlanRoles::get().install_order.iter().any(|feature| feature.postpones(cx, facts, package)));
     if missing.is_empty() {
         return;
     }
@@ -120,7 +120,7 @@ fn install(cx: &PlanContext<'_>, name: &NodeName, facts: &NodeFacts, found: &mut
         step = step.because(Difference::new(format!("package {package}"), "installed")).provides(installed);
     }
     let preparations =
-        PlanRoles::of(cx).install_order.iter().filter_map(|feature| feature.before_install(cx.spec, name, facts));
+        PlanRoles::get().install_order.iter().filter_map(|feature| feature.before_install(cx.spec, name, facts));
     found.add_step(preparations.fold(step, Step::requires));
 }
 

@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::desired::roles::Lockstep;
+use crate::desired::roles::Watchdogs;
 use crate::desired::{FenceDevice, Spec, agent_secrets, fence_coverage, lockstep, pacemaker_ids, timing};
 use crate::model::{FenceDeviceName, Fencer, NodeName, Operation, PacemakerConfig};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::roles::StateRoles;
-use crate::plan::roles::PlanRoles;
+use crate::observed::roles::LockstepState;
+use crate::plan::roles::WatchdogWait;
 use crate::tools::fencing::{DeviceKind, self_fencing};
 use crate::tools::pacemaker::host_map;
 
@@ -34,9 +36,8 @@ pub(super) fn add(cx: &PlanContext<'_>, pacemaker: Option<&PacemakerState>, conf
     let spec = cx.spec;
     let times = pacemaker.map(PacemakerState::fence_times).unwrap_or_default();
     let has_lockstep = lockstep::volumes(spec).next().is_some();
-    let cib_has_lockstep = || {
-        pacemaker.is_some_and(|it| spec.volumes.keys().any(|name| StateRoles::of(cx).lockstep.has_agent(&it.cib, name)))
-    };
+    let cib_has_lockstep =
+        || pacemaker.is_some_and(|it| spec.volumes.keys().any(|name| Lockstep.has_agent(&it.cib, name)));
     for (name, device) in &spec.fence_devices {
         config.fencers.extend(resources(spec, name, device));
     }
@@ -83,7 +84,7 @@ fn add_watchdog(cx: &PlanContext<'_>, config: &mut PacemakerConfig) {
     if cx.spec.absent.watchdog {
         config.properties.insert(self_fencing::WAIT, String::new());
     }
-    let Some(wait) = PlanRoles::of(cx).watchdog_wait.desired(cx) else { return };
+    let Some(wait) = Watchdogs.desired(cx) else { return };
     config.properties.insert(self_fencing::WAIT, format!("{}s", wait.as_secs()));
     if wait * 2 > DEFAULT_FENCING_TIMEOUT {
         config.properties.insert("stonith-timeout", format!("{}s", wait.as_secs() * 2));

@@ -4,6 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{gate_rules, link_monitors};
 use crate::desired::heal_gates::agent_installed;
+use crate::desired::roles::Dependencies;
+use crate::desired::roles::Lockstep;
+use crate::desired::roles::Watchdogs;
 use crate::desired::timing::{self, FenceTimes};
 use crate::desired::{
     FailoverDomain, Operations, Recovery, Resource, Service, ServiceState, Spec, conditions, pacemaker_ids, packages,
@@ -16,7 +19,10 @@ use crate::observed::PlanContext;
 use crate::observed::database::{self, DatabaseState};
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner::Assessment;
+use crate::plan::roles::DependencySteps;
+use crate::plan::roles::LockstepSteps;
 use crate::plan::roles::PlanRoles;
+use crate::plan::roles::WatchdogWait;
 use crate::plan::{agent_secrets, gate_agent, mounts, volumes};
 use crate::tools::pacemaker::{DATABASE, link_attribute};
 
@@ -51,7 +57,7 @@ pub(super) fn add(
     }
     config.watchers.extend(gate_agent::agents(cx, &times));
     config.watchers.extend(interfaces.iter().map(|interface| link_monitors::resource(interface)));
-    PlanRoles::of(cx).dependencies.add_monitors(cx, pacemaker, config);
+    Dependencies.add_monitors(cx, pacemaker, config);
 }
 
 pub(crate) fn group(cx: &PlanContext<'_>, times: &FenceTimes, name: &ServiceName, service: &Service) -> DesiredGroup {
@@ -140,12 +146,12 @@ fn resources(cx: &PlanContext<'_>, times: &FenceTimes, name: &ServiceName, servi
 
 fn agent(cx: &PlanContext<'_>, service: &ServiceName, resource: &Resource) -> (Agent, BTreeMap<String, String>) {
     if let Resource::Mount(mount) = resource
-        && PlanRoles::of(cx).lockstep.keeps_plain_agent(cx, mount)
+        && Lockstep.keeps_plain_agent(cx, mount)
     {
         return mount.agent_for(cx.spec.storage(), false);
     }
     let (agent, mut parameters) = resource.settings().agent(cx.spec.storage(), service);
-    if let Some(database) = cx.spec.as_database::<dyn DatabaseState>(resource) {
+    if let Some(database) = resource.as_database::<dyn DatabaseState>() {
         parameters.extend(database.parameters(cx, service));
     }
     (agent, parameters)
@@ -173,7 +179,7 @@ pub(super) fn add_requirements(cx: &PlanContext<'_>, postponed: &BTreeSet<Servic
     let services = cx.spec.present_services().filter(|(name, _)| !postponed.contains(*name));
     let step = services.fold(step, |step, (name, _)| {
         let of_database = database::of(cx, name).into_iter().flat_map(|it| it.requirements(cx, name));
-        let of_features = PlanRoles::of(cx).service_requirements.iter().flat_map(|it| it.requirements(cx, name));
+        let of_features = PlanRoles::get().service_requirements.iter().flat_map(|it| it.requirements(cx, name));
         of_database.chain(of_features).fold(step, Step::requires)
     });
     // The heal gate follows from the shape. If only the spec lacks the `replica` of a volume, the volume must keep its
@@ -183,7 +189,7 @@ pub(super) fn add_requirements(cx: &PlanContext<'_>, postponed: &BTreeSet<Servic
     let step = wrong_shape.fold(step, |step, (name, _)| step.requires(conditions::volume_shaped(name)));
     let mount_points = mounts::mount_points_sealed(cx);
     let agents = agent_installed(cx.spec);
-    let trusts_watchdogs_more = PlanRoles::of(cx).watchdog_wait.is_shortened(cx);
+    let trusts_watchdogs_more = Watchdogs.is_shortened(cx);
     let watchdogs = cx.spec.nodes.keys().filter(|_| trusts_watchdogs_more).map(conditions::sbd_ready);
     add_fencing_requirements(cx, mount_points.into_iter().chain(agents).chain(watchdogs).fold(step, Step::requires))
 }

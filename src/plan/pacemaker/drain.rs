@@ -2,10 +2,12 @@
 
 use super::context::RunningCluster;
 use super::{desired_services, starts};
+use crate::desired::roles::Dependencies;
 use crate::model::{NodeName, ServiceName};
 use crate::observed::failures::describe_failure;
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::roles::{StateRoles, why_unfit};
+use crate::observed::roles::DependencyState;
+use crate::observed::roles::why_unfit;
 use crate::observed::{PlanContext, gates};
 use crate::plan::planner::Assessment;
 use crate::tools::pacemaker::MemberState;
@@ -29,7 +31,7 @@ pub(crate) fn why_only_on(
             reasons.push(why);
         } else if let Some(volume) = gates::volume_with_closed_gate(pacemaker, cx.spec, service, other.as_str()) {
             reasons.push(format!("the replica of volume {volume} on {other} may be stale"));
-        } else if let Some(missing) = StateRoles::of(cx).dependencies.missing_mount(cx, pacemaker, name, other) {
+        } else if let Some(missing) = Dependencies.missing_mount(cx, pacemaker, name, other) {
             reasons.push(missing.because);
         } else if let Some(failure) = pacemaker.state.failures_of(name.as_str()).find(|f| f.node == other.as_str()) {
             reasons.push(describe_failure(cx, pacemaker, failure));

@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 
 use super::context::{POLL, RunningCluster};
+use crate::desired::roles::Lockstep;
 use crate::desired::{Service, conditions, heal_gates, subjects};
 use crate::model::{Gate, GateStrength, NodeName, ServiceName, Step, Subject, SubjectKind, Verb, VolumeName};
 use crate::observed::PlanContext;
 use crate::observed::closed_gate::ClosedGate;
 use crate::observed::gates::{has_rule, missing_nodes, takes_services, volume_with_closed_gate};
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::roles::StateRoles;
+use crate::observed::roles::LockstepState;
 use crate::plan::planner::Assessment;
 use crate::plan::safety::Rule;
 use crate::tools::heal_gate::attribute;
@@ -72,7 +73,7 @@ pub(crate) fn wait_for_gate(
         && missing_nodes(pacemaker, cluster.cx.spec, volume).is_empty();
     let summary = format!("the replica of volume {volume} on {node} to be up to date");
     let wait = Step::wait(&subject(volume, node), Verb::Open, summary, POLL);
-    let resync = StateRoles::of(cluster.cx).lockstep.running_resync(cluster.cx, volume.as_str());
+    let resync = Lockstep.running_resync(cluster.cx, volume.as_str());
     let wait = wait.polling(pacemaker.cib_query()).during(resync);
     // While the heal is blocked, directly or by another step, the gate does not open.
     let healed = conditions::volume_healed(volume);

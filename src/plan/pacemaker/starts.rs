@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::context::{POLL, RunningCluster};
 use super::{desired_services, gate_rules};
+use crate::desired::roles::Dependencies;
 use crate::desired::{Resource, Service, conditions, pacemaker_ids, subjects};
 use crate::model::{
     Cause, DesiredGroup, Fencer, Hazard, Lane, Next, NodeName, Role, Score, Sentence, ServiceName, Step, Subject,
@@ -13,7 +14,7 @@ use crate::observed::closed_gate::ClosedGate;
 use crate::observed::failures::{describe_failure, final_failure, start_failure_of_this_run};
 use crate::observed::{database, gates};
 use crate::plan::planner::Assessment;
-use crate::plan::roles::PlanRoles;
+use crate::plan::roles::DependencySteps;
 use crate::plan::{gate_agent, holds};
 use crate::tools::pacemaker::relations::DependencyGraph;
 use crate::tools::pacemaker::{self, ActionKind, FailedOperation, Hold, HoldReason, PredictedAction};
@@ -141,7 +142,7 @@ fn wait_for_start(cluster: &RunningCluster<'_>, group: &DesiredGroup, target: Op
         let closed = ClosedGate { hint: closed.hint.filter(|_| !may_have_enabled_fencing(cluster)), ..closed };
         return gate_rules::wait_for_service(name, closed).polling(cluster.pacemaker.cib_query());
     }
-    if let Some(step) = PlanRoles::of(cluster.cx).dependencies.without_node(cluster.cx, cluster.pacemaker, name) {
+    if let Some(step) = Dependencies.without_node(cluster.cx, cluster.pacemaker, name) {
         return step;
     }
     let missing = state.group(name.as_str()).filter(|member| !(member.active && member.role == "Started")).count();

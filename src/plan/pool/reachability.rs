@@ -45,7 +45,7 @@ pub(super) fn ports(cx: &PlanContext<'_>, viewer: &NodeName, node: &NodeName) ->
     let seen = cx.query(viewer, &node::ports([glusterd.clone(), brick.clone()]));
     // A port that refuses may have no program behind it yet. One that does not answer has a firewall in front of it.
     let listening = matches!(cx.query(node, &gluster::pool()), Observed::Known(_))
-        && !(PlanRoles::of(cx).glusterd_awaits_restart)(cx, node);
+        && !(PlanRoles::get().glusterd_awaits_restart)(cx, node);
     let how = |port: &String| match seen.known()?.get(port)? {
         PortState::Silent => Some("does not answer"),
         PortState::Refused if listening && *port == glusterd => Some("is refused"),

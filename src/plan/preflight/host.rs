@@ -55,7 +55,7 @@ pub(super) fn obstacles(
     let others = [
         kernel(cx, node, &setup, findings),
         package_manager(cx, node, &setup),
-        PlanRoles::of(cx).node_checks.iter().find_map(|feature| feature.obstacle_on(cx, node, &setup)),
+        PlanRoles::get().node_checks.iter().find_map(|feature| feature.obstacle_on(cx, node, &setup)),
     ];
     example.into_iter().chain(others.into_iter().flatten()).collect()
 }

@@ -37,7 +37,7 @@ pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
             obstacles.extend(addresses::invalid_peer_name(cx, node));
             obstacles.extend(ports::closed(cx, corosync.as_ref(), node, &mut found.findings));
         }
-        obstacles.extend(PlanRoles::of(cx).cluster_checks.iter().flat_map(|feature| feature.obstacles(cx)));
+        obstacles.extend(PlanRoles::get().cluster_checks.iter().flat_map(|feature| feature.obstacles(cx)));
         if cx.intent.request.is_none() {
             obstacles.extend(corosync.as_ref().and_then(link_obstacle));
             obstacles.extend(fencing::obstacles(cx));

@@ -6,11 +6,12 @@
 
 use super::request::RequestPlanner;
 use crate::desired::conditions;
+use crate::desired::roles::Lockstep;
 use crate::model::{
     Condition, Difference, NodeName, Place, Risk, Sentence, Step, Subject, SubjectKind, SubjectState, Verb,
 };
 use crate::observed::corosync::waiting_for_all;
-use crate::observed::roles::StateRoles;
+use crate::observed::roles::LockstepState;
 use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::planner::Assessment;
 use crate::plan::safety::Rule;
@@ -66,8 +67,7 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, node: &NodeName, found: &mut 
             step.at_risk(Risk::Destructive, format!("changes that only {node} has are missing")).provides(off(node)),
         );
     }
-    let is_unfenced =
-        StateRoles::of(cluster.cx).lockstep.unfenced_node(cluster.cx.spec, cluster.pacemaker) == Some(node);
+    let is_unfenced = Lockstep.unfenced_node(cluster.cx.spec, cluster.pacemaker) == Some(node);
     if waiting.is_empty() && !is_unfenced && member.is_none_or(|member| !member.unclean) {
         if alone.is_empty() {
             found.met(off(node));

@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use super::request::RequestPlanner;
+use crate::desired::roles::Lockstep;
 use crate::desired::timing;
 use crate::model::{Blocked, Hazard, Lane, Next, NodeName, Place, Risk, Sentence, Step, Subject, SubjectKind, Verb};
 use crate::observed::fence_checks::FenceChecks;
-use crate::observed::roles::StateRoles;
+use crate::observed::roles::LockstepState;
 use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::pacemaker::stages::Stage;
 use crate::plan::planner::Assessment;
@@ -72,7 +73,7 @@ fn fence(cluster: &RunningCluster<'_>, node: &NodeName, since: Option<&str>, fou
 fn obstacle(cluster: &RunningCluster<'_>, node: &NodeName, other: Option<&NodeName>) -> Option<Blocked> {
     let is_online = cluster.pacemaker.state.member(node.as_str()).is_some_and(|member| member.online);
     let only_replica = || {
-        let volume = StateRoles::of(cluster.cx).lockstep.volume_depending_on(cluster.cx, node)?;
+        let volume = Lockstep.volume_depending_on(cluster.cx, node)?;
         let hint = format!(
             "run {}, which waits for the resync, then try again",
             cluster.cx.suggest(Next::Heal(volume.as_str()))

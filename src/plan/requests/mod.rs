@@ -25,7 +25,7 @@ use std::collections::BTreeSet;
 use super::pacemaker::context::RunningCluster;
 use super::planner::{Assessment, Planner};
 use crate::desired::Spec;
-use crate::model::{BackupRequest, Cause, Next, Request, Rotation, Step, StepId, Verb, Work};
+use crate::model::{BackupRequest, Cause, Next, Request, Roles, Rotation, Step, StepId, Verb, Work};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 use request::RequestPlanner;
@@ -39,8 +39,8 @@ pub(crate) struct RequestRoles {
     pub(crate) readdress: fn() -> Box<dyn RequestPlanner>,
 }
 
-fn planner<'a>(spec: &Spec, request: &'a Request) -> Box<dyn RequestPlanner + 'a> {
-    let roles: &RequestRoles = spec.features.get();
+fn planner(request: &Request) -> Box<dyn RequestPlanner + '_> {
+    let roles = RequestRoles::FILLED;
     match request {
         Request::Enable(service) => Box::new(enable::Enable(service)),
         Request::Disable(service) => Box::new(disable::Disable(service)),
@@ -70,12 +70,12 @@ fn planner<'a>(spec: &Spec, request: &'a Request) -> Box<dyn RequestPlanner + 'a
 }
 
 pub(super) fn refusal(spec: &Spec, request: &Request) -> Option<Step> {
-    planner(spec, request).refusal(spec)
+    planner(request).refusal(spec)
 }
 
 /// The steps of a request that needs no planner. `None` if one is blocked, because a planner may have the cause.
 pub(super) fn assess_alone(cx: &PlanContext<'_>) -> Option<Assessment> {
-    let request = cx.intent.request.as_ref().filter(|request| planner(cx.spec, request).is_self_contained(cx))?;
+    let request = cx.intent.request.as_ref().filter(|request| planner(request).is_self_contained(cx))?;
     let mut found = Assessment::default();
     OnNodes.assess(cx, &mut found);
     if found.steps.iter().any(|step| matches!(step.work, Work::Blocked(_))) {
@@ -92,7 +92,7 @@ impl Planner for InPacemaker {
         let Some(request) = cx.intent.request.as_ref().filter(|_| cx.spec.has_manager()) else { return };
         if let Some(pacemaker) = PacemakerState::observed(cx).known() {
             add_own_steps(found, |found| {
-                planner(cx.spec, request).in_pacemaker(&RunningCluster { cx, pacemaker }, found);
+                planner(request).in_pacemaker(&RunningCluster { cx, pacemaker }, found);
             });
         }
     }
@@ -103,7 +103,7 @@ pub(super) struct OnNodes;
 impl Planner for OnNodes {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         if let Some(request) = &cx.intent.request {
-            add_own_steps(found, |found| planner(cx.spec, request).on_nodes(cx, found));
+            add_own_steps(found, |found| planner(request).on_nodes(cx, found));
         }
     }
 }
@@ -118,7 +118,7 @@ fn add_own_steps(found: &mut Assessment, plan: impl FnOnce(&mut Assessment)) {
 
 /// Removes the steps that the request does not need. If none is left and its goal is not met, the request is blocked.
 pub(super) fn keep_needed_steps(cx: &PlanContext<'_>, request: &Request, found: &mut Assessment) {
-    let request = planner(cx.spec, request);
+    let request = planner(request);
     let own: Vec<&Step> = found.steps.iter().filter(|step| found.requested.contains(&step.id)).collect();
     let needs = request.needs(cx, &own);
     found.steps.retain(|step| found.requested.contains(&step.id) || needs.iter().any(|need| need.covers(step)));

@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use super::needs::{self, Need};
 use super::request::RequestPlanner;
 use super::{confirm_off, resume, service};
+use crate::desired::roles::Lockstep;
 use crate::desired::{Brick, Volume, conditions, subjects};
 use crate::model::{
     Blocked, Cause, Condition, DesiredGroup, Difference, Lane, Next, NodeName, Place, Risk, Role, ServiceName, Step,
@@ -20,7 +21,7 @@ use crate::plan::pacemaker::context::{POLL, RunningCluster};
 use crate::plan::pacemaker::stages::Stage;
 use crate::plan::pacemaker::{desired_services, starts};
 use crate::plan::planner::Assessment;
-use crate::plan::roles::PlanRoles;
+use crate::plan::roles::LockstepSteps;
 use crate::plan::safety::Rule;
 use crate::plan::{gate_agent, rejoin, split_brain};
 use crate::tools::{gluster, pacemaker};
@@ -80,7 +81,7 @@ fn assess(cluster: &RunningCluster<'_>, name: &ServiceName, from: &NodeName, fou
     if let Some(step) = volumes.iter().find_map(|lost| obstacle(cluster, &gluster, lost, name, from)) {
         return found.add_step(step);
     }
-    let in_lockstep = match PlanRoles::of(cluster.cx).lockstep.recover(cluster.cx, cluster.pacemaker, name, from) {
+    let in_lockstep = match Lockstep.recover(cluster.cx, cluster.pacemaker, name, from) {
         Ok(recovery) => recovery,
         Err(blocked) => return found.add_step(*blocked),
     };

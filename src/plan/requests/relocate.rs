@@ -3,6 +3,7 @@
 use super::needs::{self, Need};
 use super::request::RequestPlanner;
 use super::service;
+use crate::desired::roles::Dependencies;
 use crate::desired::subjects;
 use crate::model::{Cause, DesiredGroup, Next, NodeName, Score, ServiceName, Step, Verb, VolumeName};
 use crate::observed::failures::start_failure_of_this_run;
@@ -11,7 +12,7 @@ use crate::observed::{PlanContext, gates};
 use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::pacemaker::{gate_rules, starts};
 use crate::plan::planner::Assessment;
-use crate::plan::roles::PlanRoles;
+use crate::plan::roles::DependencySteps;
 use crate::tools::pacemaker::{self, MemberState};
 
 pub(super) struct Relocate<'a>(pub(super) &'a ServiceName, pub(super) &'a NodeName);
@@ -24,7 +25,7 @@ impl RequestPlanner for Relocate<'_> {
         }
         let RunningCluster { cx, pacemaker } = *cluster;
         let (subject, summary) = (subjects::service(name), format!("relocate service {name} to {to}"));
-        if let Some(blocked) = PlanRoles::of(cx).dependencies.relocation_obstacle(cx, pacemaker, name, to) {
+        if let Some(blocked) = Dependencies.relocation_obstacle(cx, pacemaker, name, to) {
             return found.add_step(blocked.step(&subject, Verb::Relocate, summary));
         }
         match starts::failed_relocation(cluster, name, to) {

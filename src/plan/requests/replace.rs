@@ -12,6 +12,7 @@ use std::time::Duration;
 use super::needs::{self, Need};
 use super::request::{RequestPlanner, unknown};
 use super::resume;
+use crate::desired::roles::Lockstep;
 use crate::desired::{Brick, Spec, Volume, conditions, lockstep, subjects};
 use crate::model::{
     Blocked, Cause, Condition, Difference, Hazard, Lane, Next, NodeName, Observed, Place, Risk, Sentence, Step,
@@ -20,7 +21,7 @@ use crate::model::{
 use crate::observed::PlanContext;
 use crate::observed::brick_health::{awaits_heal_list, needs_filling};
 use crate::observed::gluster::GlusterState;
-use crate::observed::roles::StateRoles;
+use crate::observed::roles::LockstepState;
 use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::pacemaker::stages::Stage;
 use crate::plan::pacemaker::{gate_rules, wait_for_services};
@@ -145,10 +146,8 @@ impl Replace<'_> {
     /// The daemons never resync from an outdated replica, so a user has to accept the loss first.
     fn lockstep_obstacle(&self) -> Option<Blocked> {
         let (node, spec) = (self.node, self.cx.spec);
-        let name = StateRoles::of(self.cx)
-            .lockstep
-            .volume_depending_on(self.cx, node)
-            .filter(|name| self.empty.iter().any(|it| it.name == *name))?;
+        let name =
+            Lockstep.volume_depending_on(self.cx, node).filter(|name| self.empty.iter().any(|it| it.name == *name))?;
         let (service, from) =
             (lockstep::service(spec, name)?, lockstep::nodes(&spec.volumes[name]).find(|it| *it != node)?);
         let hint = format!(

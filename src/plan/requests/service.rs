@@ -1,12 +1,13 @@
 //! What the requests for a running service share.
 
+use crate::desired::roles::Dependencies;
 use crate::desired::subjects;
 use crate::model::{Cause, DesiredGroup, Next, Role, ServiceName, Step, Verb, Work};
 use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::pacemaker::stages::Stage;
 use crate::plan::pacemaker::{adopted, desired_services, starts};
 use crate::plan::planner::Assessment;
-use crate::plan::roles::PlanRoles;
+use crate::plan::roles::DependencySteps;
 use crate::tools::pacemaker::{self, Hold};
 
 /// Refuses to change a frozen service. Pacemaker would do nothing now, and act on the change once the service is
@@ -24,7 +25,7 @@ pub(crate) fn frozen(cluster: &RunningCluster<'_>, name: &ServiceName) -> Option
 /// The step that keeps a request from starting a service now: it is frozen, or lacks a service or a mount.
 pub(crate) fn not_startable(cluster: &RunningCluster<'_>, name: &ServiceName) -> Option<Step> {
     let RunningCluster { cx, pacemaker } = *cluster;
-    frozen(cluster, name).or_else(|| PlanRoles::of(cx).dependencies.await_needed(cx, pacemaker, name))
+    frozen(cluster, name).or_else(|| Dependencies.await_needed(cx, pacemaker, name))
 }
 
 fn refuse(name: &ServiceName, because: String, hint: impl Into<String>) -> Step {

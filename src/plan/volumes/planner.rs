@@ -6,6 +6,8 @@ use std::time::Duration;
 use super::reshape::{self, BrickSetChange};
 use super::steps::{VolumePlanner, exists, heal_now, started};
 use super::{fix_layout, options, quota, separate};
+use crate::desired::roles::Lockstep;
+use crate::desired::roles::VolumeAccess;
 use crate::desired::{Brick, VolumeState, conditions, volume_shape};
 use crate::model::{
     Cause, Difference, Hazard, Next, NodeName, Observed, Request, Risk, Sentence, Step, SubjectState, UnknownReason,
@@ -15,7 +17,8 @@ use crate::observed::gluster::{heal_queries, is_new_to_bricklayer};
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{brick_health, systemd_units};
 use crate::plan::planner::{Assessment, POLL};
-use crate::plan::roles::PlanRoles;
+use crate::plan::roles::AccessOptions;
+use crate::plan::roles::LockstepSteps;
 use crate::tools::disks::{BrickDir, PathKind};
 use crate::tools::gluster;
 use crate::tools::gluster_options::special;
@@ -181,7 +184,7 @@ impl VolumePlanner<'_> {
         let times = pacemaker.as_ref().and_then(Observed::known).map(PacemakerState::fence_times);
         let mut all =
             options::desired(spec, self.volume, times.as_ref(), there.map_or(&BTreeMap::new(), |it| &it.options));
-        all.extend(PlanRoles::of(self.cx).access.desired(self.cx, self.name, there));
+        all.extend(VolumeAccess.desired(self.cx, self.name, there));
         all
     }
 
@@ -222,7 +225,7 @@ impl VolumePlanner<'_> {
             if there.started && options::switches_tls(&changes.set, &there.options) {
                 step = step.at_risk(Risk::Disruptive, options::TLS_IMPACT);
             }
-            let lockout = PlanRoles::of(self.cx).access.lockout(&changes.set, &there.options);
+            let lockout = VolumeAccess.lockout(&changes.set, &there.options);
             if let Some(impact) = lockout.filter(|_| there.started) {
                 step = step.at_risk(Risk::Disruptive, impact);
             }
@@ -356,7 +359,7 @@ impl VolumePlanner<'_> {
         let counts: Vec<Option<u64>> = there.bricks.iter().map(|brick| self.brick_dir(brick)?.1.pending).collect();
         let pending = volume_shape::entries_to_heal(volume_shape::of_existing(there), &counts);
         let all_served = dirs.iter().all(|dir| dir.is_some_and(|dir| dir.process.is_some()));
-        let resync = PlanRoles::of(self.cx).lockstep.await_resync(self.cx, self.name, self.volume);
+        let resync = Lockstep.await_resync(self.cx, self.name, self.volume);
         let whole = resync.is_none() && pending == 0 && all_served && bricks.len() == there.bricks.len();
         if whole && !bricks.iter().any(|brick| brick_health::awaits_heal_list(self.cx, self.gluster, self.name, brick))
         {

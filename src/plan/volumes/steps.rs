@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::options::OptionChanges;
+use crate::desired::roles::Lockstep;
+use crate::desired::roles::VolumeAccess;
 use crate::desired::{Brick, Volume, conditions, subjects, volume_shape};
 use crate::model::{
     Cause, Command, Condition, Difference, Hazard, Lane, Next, NodeName, Place, Risk, Sentence, Step, Subject,
@@ -10,9 +12,9 @@ use crate::model::{
 };
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
-use crate::observed::roles::StateRoles;
+use crate::observed::roles::LockstepState;
 use crate::plan::planner::Assessment;
-use crate::plan::roles::PlanRoles;
+use crate::plan::roles::AccessOptions;
 use crate::tools::gluster;
 use crate::tools::gluster_options::special::TRASH;
 
@@ -97,7 +99,7 @@ impl VolumePlanner<'_> {
         let summary = Sentence::new(format!("set {number} option{plural}")).of_volume(self.name);
         let mut step = self.step(Verb::Set, summary, gluster::set(self.name.as_str(), &changes.set));
         step.why.clone_from(&changes.why);
-        if changes.set.keys().any(|option| PlanRoles::of(self.cx).access.comes_first(option)) {
+        if changes.set.keys().any(|option| VolumeAccess.comes_first(option)) {
             step = step.provides(self.subject().is(SubjectState::Configured));
         }
         if changes.set.contains_key(TRASH) { step.provides(self.has_feature(TRASH)) } else { step }
@@ -191,8 +193,7 @@ pub(crate) fn heal_now(cx: &PlanContext<'_>, gluster: &GlusterState, name: &str)
     let (place, summary) = (Place::AnyOf(nodes), format!("heal volume {name} now"));
     let now =
         Step::run(&Subject::new(SubjectKind::Volume, name), Verb::HealNow, summary, place, gluster::resume_heal(name));
-    (!cx.intent.ran.contains(&now.id) && !StateRoles::of(cx).lockstep.has_options(gluster, name))
-        .then(|| now.in_lane(Lane::Gluster))
+    (!cx.intent.ran.contains(&now.id) && !Lockstep.has_options(gluster, name)).then(|| now.in_lane(Lane::Gluster))
 }
 
 /// Makes a step wait until all bricks of the volume run and are healed.

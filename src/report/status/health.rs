@@ -2,6 +2,7 @@
 
 use super::failover::{self, Reasons};
 use super::{boot, disks, pacemaker};
+use crate::desired::roles::Lockstep;
 use crate::desired::{Brick, Volume, VolumeState, volume_shape};
 use crate::model::{
     BrickStatus, Health, Installed, ManagerStatus, Next, NodeStatus, Observed, PeerStatus, Status, VolumeName,
@@ -11,6 +12,7 @@ use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::is_standby;
 use crate::observed::stopped::StoppedCluster;
 use crate::observed::{PlanContext, brick_health, database, drained};
+use crate::report::roles::LockstepReport;
 use crate::report::roles::ReportRoles;
 
 /// Completes `status` with the cluster manager's state, notices, the overall health and the reasons for it.
@@ -69,8 +71,8 @@ pub(super) fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: 
             }
         }
     }
-    let roles = ReportRoles::of(cx.spec);
-    roles.lockstep.add_reasons(cx, status, &mut degraded);
+    let roles = ReportRoles::get();
+    Lockstep.add_reasons(cx, status, &mut degraded);
     for mount in status.mounts.iter().filter(|mount| mount.mounted == Some(false)) {
         degraded.push(format!("{} is not mounted on {}", mount.path, mount.node));
     }

@@ -9,6 +9,7 @@ mod pacemaker;
 use std::collections::BTreeMap;
 
 use super::roles::ReportRoles;
+use crate::desired::roles::Lockstep;
 use crate::desired::{Brick, ClusterState, MountState, Volume, VolumeState, volume_shape};
 use crate::model::{
     BrickStatus, Health, Installed, MountStatus, NodeName, NodeStatus, Observed, PeerStatus, PoolView, Status,
@@ -18,6 +19,7 @@ use crate::observed::gluster::GlusterState;
 use crate::observed::omitted::OmittedObjects;
 use crate::observed::systemd_units::{self, Units};
 use crate::observed::{PlanContext, brick_health, resource_ids, stopped};
+use crate::report::roles::LockstepReport;
 use crate::tools::gluster::{self, PeerState, Pool};
 use crate::tools::mount;
 
@@ -26,14 +28,14 @@ use crate::tools::mount;
 pub fn status(cx: &PlanContext<'_>) -> Status {
     if cx.spec.state == ClusterState::Absent {
         let mut status = of_nodes(cx);
-        (ReportRoles::of(cx.spec).removal)(cx, &mut status);
+        (ReportRoles::get().removal)(cx, &mut status);
         return status;
     }
     let OmittedObjects { mut findings, spec, without_lockstep } = OmittedObjects::observed(cx);
     let mut status = match spec {
         Ok(spec) => {
             let mut status = of_complete_spec(&cx.with_spec(&spec));
-            status.notices.extend(ReportRoles::of(cx.spec).lockstep.uncovered_volumes(&spec, &without_lockstep));
+            status.notices.extend(Lockstep.uncovered_volumes(&spec, &without_lockstep));
             status
         }
         Err(conflict) => {
@@ -177,7 +179,7 @@ fn volume_status(
         state,
         heal_pending,
         split_brain: checked.and_then(|pending| brick_health::split_brain_entries(cx, gluster, name, pending)),
-        lockstep: ReportRoles::of(cx.spec).lockstep.replicas(cx, name, desired),
+        lockstep: Lockstep.replicas(cx, name, desired),
         verification: None,
         image: None,
     }

@@ -1,5 +1,6 @@
 //! The part of `status` about Pacemaker: members, services and fencing, and why the cluster is not healthy.
 
+use crate::desired::roles::Dependencies;
 use crate::desired::{ServiceState, Spec, fence_ids};
 use crate::model::{
     Blocked, FencedStatus, FencingStatus, ManagerStatus, MemberPhase, MemberStatus, Next, NodeName, Observed,
@@ -8,7 +9,7 @@ use crate::model::{
 use crate::observed::closed_gate::ClosedGate;
 use crate::observed::corosync::{self, CorosyncState, NodeMembership};
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::roles::StateRoles;
+use crate::observed::roles::DependencyState;
 use crate::observed::{PlanContext, agent_secrets, drill, failures, gates};
 use crate::tools::pacemaker::{FencingRecord, MemberState};
 
@@ -96,16 +97,15 @@ fn service(cx: &PlanContext<'_>, pacemaker: Option<&PacemakerState>, name: &Serv
     if should_run && is_stopped {
         status.waits_for = gates::why_closed(cx, pacemaker, name).map(ClosedGate::message);
     }
-    let dependencies = StateRoles::of(cx).dependencies;
     if should_run && owner.is_none() && status.waits_for.is_none() {
         let message = |Blocked { because, hint, .. }| ClosedGate { because, hint }.message();
-        status.waits_for = dependencies.obstacle(cx, pacemaker, name).map(message);
+        status.waits_for = Dependencies.obstacle(cx, pacemaker, name).map(message);
     }
     let state = match owner {
         _ if pacemaker.cib.resource(id).is_none() => ServicePhase::NotConfigured,
         _ if pacemaker.cib.is_frozen(id) => ServicePhase::Frozen,
         Some(_) if should_run || runs_until_removed => ServicePhase::Started,
-        None if is_stopped && dependencies.needs_disabled(&pacemaker.cib, name) => ServicePhase::Stopped,
+        None if is_stopped && Dependencies.needs_disabled(&pacemaker.cib, name) => ServicePhase::Stopped,
         None if should_run && failures::final_failure(pacemaker, spec, name).is_some() => ServicePhase::Failed,
         None if status.waits_for.is_some() => ServicePhase::Waiting,
         None if should_run => ServicePhase::Starting,

@@ -3,7 +3,7 @@
 //! A systemd unit runs `scripts/bricklayer-join.sh` at boot, so this also works while bricklayer is not running.
 
 use crate::model::{Script, script};
-use crate::tools::MARK;
+use crate::tools::node::installation::{Installation, OwnFile};
 
 /// Starts the cluster manager after the bricks are healed. It is installed on the nodes.
 const BRICKLAYER_JOIN: Script = script!("bricklayer-join", "../gluster/resume-heal.sh", "bricklayer-join.sh");
@@ -11,6 +11,13 @@ const BRICKLAYER_JOIN: Script = script!("bricklayer-join", "../gluster/resume-he
 pub const UNIT: &str = "bricklayer-join.service";
 pub const UNIT_FILE: &str = "/etc/systemd/system/bricklayer-join.service";
 pub const SCRIPT_FILE: &str = "/usr/local/lib/bricklayer/join";
+
+pub(crate) const INSTALLATION: Installation = Installation {
+    purpose: "let a node join the cluster after its bricks are healed (`start: afterHeal`)",
+    files: &[OwnFile::plain(SCRIPT_FILE, BRICKLAYER_JOIN.text)],
+    units: &[UNIT],
+    ..Installation::NOTHING
+};
 
 /// The parameters of `bricklayer-join.service`, which starts Pacemaker at boot once the bricks are healed.
 pub struct JoinUnit<'a> {
@@ -30,16 +37,6 @@ impl JoinUnit<'_> {
     pub fn unit(&self) -> String {
         let Self { owner, settle, timeout, volumes } = self;
         let volumes: String = volumes.iter().flat_map(|volume| [" ", volume]).collect();
-        format!(
-            "{MARK} {owner}\n[Unit]\nDescription=Join the cluster once the bricks are healed\n\
-             Wants=network-online.target\nAfter=network-online.target glusterd.service\n\n\
-             [Service]\nExecStart=/bin/sh {SCRIPT_FILE} {settle} {timeout}{volumes}\nRestart=on-failure\n\
-             RestartSec=10\n\n[Install]\nWantedBy=multi-user.target\n"
-        )
+        format!(include_str!("join.service"), owner = owner, settle = settle, timeout = timeout, volumes = volumes)
     }
-}
-
-#[must_use]
-pub fn script() -> &'static str {
-    BRICKLAYER_JOIN.text
 }

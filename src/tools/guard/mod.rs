@@ -3,7 +3,7 @@
 
 use std::fmt::Write;
 
-use super::MARK;
+use super::node::installation::{Installation, OwnFile};
 use crate::model::{Command, Program, Script, script};
 
 /// Keeps glusterd from starting during a split-brain, and stops the bricks when the node shuts down. It is
@@ -30,10 +30,12 @@ pub struct GuardedPair<'a> {
     pub there: &'a str,
 }
 
-#[must_use]
-pub fn script() -> &'static str {
-    GUARD.text
-}
+pub(crate) const INSTALLATION: Installation = Installation {
+    purpose: "keep glusterd off while the replicas are in split-brain, and bricks running if glusterd crashes",
+    files: &[OwnFile::plain(SCRIPT_FILE, GUARD.text)],
+    state: &[UNIT_FILE],
+    ..Installation::NOTHING
+};
 
 /// The text of the systemd drop-in that adds the split-brain check to `glusterd.service`.
 ///
@@ -43,14 +45,11 @@ pub fn script() -> &'static str {
 /// glusterd finds its running bricks and continues with them.
 #[must_use]
 pub fn unit(owner: &str, copies: &[GuardedPair<'_>]) -> String {
-    let mut text = format!(
-        "{MARK} {owner}\n[Unit]\nStartLimitIntervalSec=0\n\n[Service]\nKillMode=process\nRestart=on-failure\nRestartSec=2\n\
-         ExecStop=/bin/sh {SCRIPT_FILE} stop\nExecCondition=/bin/sh {SCRIPT_FILE}"
-    );
+    let mut pairs = String::new();
     for GuardedPair { volume, here, host, there } in copies {
-        let _ = write!(text, " {volume} {here} {host} {there}");
+        let _ = write!(pairs, " {volume} {here} {host} {there}");
     }
-    text.replace('%', "%%") + "\n"
+    format!(include_str!("glusterd.conf"), owner = owner, pairs = pairs).replace('%', "%%")
 }
 
 /// The text of an installed drop-in with other hosts. `host` gets the volume and the path of this node's brick.

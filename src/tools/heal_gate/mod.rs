@@ -4,6 +4,7 @@
 //! attribute that allows or forbids Pacemaker to run services that use the volume there.
 
 use crate::model::{Script, script};
+use crate::tools::node::installation::{Installation, OwnFile};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -30,10 +31,11 @@ pub const AGENT_FILE: &str = "/usr/lib/ocf/resource.d/bricklayer/healgate";
 /// The provider and the type of the resource agent.
 pub const AGENT: (&str, &str) = ("bricklayer", "healgate");
 
-#[must_use]
-pub fn agent() -> &'static str {
-    HEALGATE.text
-}
+pub(crate) const INSTALLATION: Installation = Installation {
+    purpose: "the resource agent that keeps services away from stale replicas of a volume without lockstep",
+    files: &[OwnFile::program(AGENT_FILE, HEALGATE.text)],
+    ..Installation::NOTHING
+};
 
 /// The node attribute that is 1 on nodes that may serve `volume`, and 0 on others.
 #[must_use]

@@ -37,7 +37,6 @@ pub const OPENSSL: Helper = Helper { debian: &["openssl"], red_hat: &["openssl"]
 pub const CHATTR: Helper = Helper { debian: &["e2fsprogs"], red_hat: &["e2fsprogs"] };
 pub const RSYNC: Helper = Helper { debian: &["rsync"], red_hat: &["rsync"] };
 pub const XFS: Helper = Helper { debian: &["xfsprogs"], red_hat: &["xfsprogs"] };
-pub const JQ: Helper = Helper { debian: &["jq"], red_hat: &["jq"] };
 /// The Red Hat family has this and the next two in EPEL.
 pub const PGBACKREST: Helper = Helper { debian: &["pgbackrest"], red_hat: &["pgbackrest"] };
 pub const RESTIC: Helper = Helper { debian: &["restic"], red_hat: &["restic"] };

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use super::installation::{Installation, OwnFile};
 use crate::model::{Command, Output, Program, Query, ReadError, Script, script};
 use crate::tools::{rows, succeeded};
 
@@ -148,10 +149,11 @@ fn read(output: &Output) -> Result<HostSetup, ReadError> {
 
 /// The configuration of needrestart, which restarts services after unattended upgrades on Ubuntu.
 pub const NEEDRESTART_FILE: &str = "/etc/needrestart/conf.d/bricklayer.conf";
-pub const NEEDRESTART_TEXT: &str = "\
-# bricklayer: a restart of these services would move or stop the services of the cluster
-$nrconf{override_rc}{qr(^(corosync|corosync-qdevice|pacemaker|glusterd|sbd|bricklayer-.+)\\.service$)} = 0;
-";
+pub(crate) const NEEDRESTART: Installation = Installation {
+    purpose: "keeps needrestart, if it is installed, from restarting the cluster's daemons",
+    files: &[OwnFile::plain(NEEDRESTART_FILE, include_str!("needrestart.conf"))],
+    ..Installation::NOTHING
+};
 
 #[cfg(test)]
 mod tests {

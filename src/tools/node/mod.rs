@@ -2,8 +2,9 @@
 
 pub mod helpers;
 pub mod host;
+pub(crate) mod installation;
 pub mod network;
-pub mod python;
+pub mod runtime;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -21,7 +22,8 @@ pub(crate) const INSTALL_PACKAGES: Script = script!("install-packages", "install
 /// Allows services to start again after an interrupted `install-packages`.
 const RELEASE_HOLD: Script = script!("release-hold", "release-hold.sh");
 const RETIRE_BACKUPS: Script = script!("retire-backups", "retire-backups.sh");
-const RETIRE_NODE: Script = script!("retire-node", "../gluster/end-bricks.sh", "remove-notifier.sh", "retire-node.sh");
+const RETIRE_NODE: Script =
+    script!("retire-node", "../gluster/end-bricks.sh", "owned.sh", "prune-runtimes.sh", "retire-node.sh");
 
 /// How long the installation of packages may take.
 const INSTALL_DEADLINE: Duration = Duration::from_secs(900);
@@ -272,9 +274,10 @@ pub fn retire_backups() -> Command {
 }
 
 /// Disables the daemons of the cluster, and deletes the Corosync key and the secrets, also of the fence `devices`.
-pub fn retire<'a>(stop_glusterd: bool, devices: impl IntoIterator<Item = &'a str>) -> Command {
+/// `owned` is the input of `owned.sh`.
+pub fn retire<'a>(stop_glusterd: bool, devices: impl IntoIterator<Item = &'a str>, owned: &str) -> Command {
     let glusterd = if stop_glusterd { "stop" } else { "keep" };
-    Command::changes(Program::Script(RETIRE_NODE), std::iter::once(glusterd).chain(devices))
+    Command::changes(Program::Script(RETIRE_NODE), std::iter::once(glusterd).chain(devices)).with_input(owned)
 }
 
 /// The text of `/etc/hosts`.

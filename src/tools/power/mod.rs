@@ -60,4 +60,5 @@ pub fn held() -> Query<bool> {
 #[must_use]
 pub fn hold(on: bool) -> Command {
     Command::changes(Program::Script(HOLD_DAEMONS), [if on { "on" } else { "off" }, HELD].into_iter().chain(UNITS))
+        .with_input(include_str!("hold.conf"))
 }

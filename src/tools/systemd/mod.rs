@@ -186,18 +186,19 @@ impl MountUnit<'_> {
     #[must_use]
     pub fn text(&self) -> String {
         let Self { owner, what, path, fstype, options, before, after } = self;
-        let mut text = format!("{MARK} {owner}\n[Unit]\nDescription={what} on {path}\n");
-        for unit in *before {
-            let _ = writeln!(text, "Before={unit}");
-        }
-        for unit in *after {
-            let _ = writeln!(text, "Wants={unit}\nAfter={unit}");
-        }
-        let _ = write!(text, "\n[Mount]\nWhat={}\nWhere={path}\nType={fstype}\n", escape_percent(what));
-        if !options.is_empty() {
-            let _ = writeln!(text, "Options={}", escape_percent(&options.join(",")));
-        }
-        text + "\n[Install]\nWantedBy=multi-user.target\n"
+        let before = before.iter().map(|unit| format!("Before={unit}\n"));
+        let order: String = before.chain(after.iter().map(|unit| format!("Wants={unit}\nAfter={unit}\n"))).collect();
+        let options = Some(options.join(",")).filter(|it| !it.is_empty());
+        format!(
+            include_str!("unit.mount"),
+            owner = owner,
+            what = what,
+            path = path,
+            order = order,
+            source = escape_percent(what),
+            fstype = fstype,
+            options = options.map_or_else(String::new, |it| format!("Options={}\n", escape_percent(&it))),
+        )
     }
 }
 

@@ -244,6 +244,7 @@ fn call(index: usize, command: &Command, function: &str) -> String {
     let input = match &command.stdin {
         Stdin::Nothing => Some(None),
         Stdin::Text(text) => quoted(text).map(Some),
+        Stdin::Package => quoted(Stdin::PACKAGE).map(Some),
         // `WithSecrets` replaces these with text before the commands get here.
         Stdin::Secret(_) | Stdin::Verifier { .. } | Stdin::FileOf { .. } => {
             return format!("{function} {index} 1 sh -c 'echo \"its standard input is missing\" >&2; exit 126'");

@@ -457,6 +457,7 @@ fn perform(world: &mut World, node: &Machine, command: &Command, lease: Option<&
     let stdin = match &command.stdin {
         Stdin::Nothing => "",
         Stdin::Text(text) => text,
+        Stdin::Package => Stdin::PACKAGE,
         Stdin::Secret(_) | Stdin::Verifier { .. } | Stdin::FileOf { .. } => {
             let stderr = "its standard input is missing\n".to_owned();
             return (Ok(Output { status: 126, stdout: String::new(), stderr }), 0);

@@ -109,6 +109,11 @@ fn a_daemon_of_a_release_resyncs_with_a_new_one_in_both_directions() {
     let script = PathBuf::from(lab.path("lockstep"));
     std::fs::write(&script, bricklayer::lockstep_program::SCRIPT).expect("the lab has a folder");
     lab.copy("node01", &script, "/root");
+    let package = PathBuf::from(lab.path("package.tar"));
+    lab.run(&["admin", "tar", "-cf", &lab.path("package.tar"), "-C", env!("CARGO_MANIFEST_DIR"), "node"]).exits(0);
+    lab.copy("node01", &package, "/root");
+    let unpack = r#"eval "$(grep ^runtime= lockstep)"; mkdir -p $runtime; tar -xf package.tar -C $runtime"#;
+    lab.sh("node01", &format!("cd /root; {unpack} --strip-components=1"));
     lab.sh("node01", "install /root/lockstep /usr/local/lib/bricklayer && sync -f /usr/local");
     lab.sh("node01", "systemctl restart bricklayer-lockstep-data00");
 

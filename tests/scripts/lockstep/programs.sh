@@ -116,9 +116,9 @@ case "$program $*" in
   'ss -Htlnp') printf 'LISTEN 0 9 *:%s *:* users:(("glusterfsd",pid=%s,fd=9))\n' 49152 "$BRICK" 49153 "${BRICK}0" ;;
   "ss -Htn -K state all ( cgroup ./$group ) and dst "*) effect "close client's connections to ${5##* }" ;;
   'ss -HtK dst '*) effect "close connections to $3 with $4" ;;
-  'python3 '*' worker.tasks '*) shift 8 && effect "work $*" ;;
-  'python3 '*' worker.programs list '*) echo "$SERVICE" ;;
-  'python3 '*' worker.programs reopen '*) effect 'reopen files' ;;
+  'python3 '*' bricklayer_node.resync.tasks '*) shift 8 && effect "work $*" ;;
+  'python3 '*' bricklayer_node.resync.programs list '*) echo "$SERVICE" ;;
+  'python3 '*' bricklayer_node.resync.programs reopen '*) effect 'reopen files' ;;
   'crm_attribute --name '*) [ ! -e no-cib ] && { cat "$2" || echo unset; } ;;
   'attrd_updater --name healgate-vol --query') echo 'name="healgate-vol" host="a" value="0"' ;;
   'getfattr '*)

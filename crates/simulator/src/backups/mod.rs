@@ -1,4 +1,4 @@
-//! Simulates bricklayer's script for backups. `src/features/backups/scripts/README.md` describes its output.
+//! Simulates bricklayer's program for backups. `node/bricklayer_node/backup/README.md` describes its output.
 //!
 //! A simulated database has only roles and databases, and a simulated volume has no contents to restore.
 
@@ -86,8 +86,8 @@ impl Installation<'_> {
     fn configure(&mut self) -> Result<String, String> {
         self.record("checksums", None);
         let tool = if self.setting("kind") == "database" { "pgbackrest" } else { "restic" };
-        if let Some(missing) = [tool, "jq"].iter().find(|it| !self.world.nodes[self.at].packages.contains_key(**it)) {
-            return Err(format!("{missing}: not found"));
+        if !self.world.nodes[self.at].packages.contains_key(tool) {
+            return Err(format!("{tool}: not found"));
         }
         let (password, timer) = (self.new_password(), self.timer_file());
         self.open_with(&password)?;

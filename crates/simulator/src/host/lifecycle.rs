@@ -1,9 +1,10 @@
 //! Simulates bricklayer's scripts that take a machine out of service.
 
+use super::{owned, runtime};
 use crate::program::{Call, failed, silent};
 use crate::systemd::jobs::run_job;
 use crate::systemd::systemctl::systemctl;
-use crate::{NodeName, Output, World, notify};
+use crate::{NodeName, Output, World};
 
 /// The content of `/proc/sys/kernel/random/boot_id`.
 pub(super) fn boot_id(world: &World, at: &NodeName) -> String {
@@ -24,34 +25,15 @@ pub fn retire_node(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output 
     }
     // The script skips the units that do not exist.
     systemctl(world, at, &Call { args: &units, stdin: "" });
-    notify::remove(world, at, call);
     let node = world.node_mut(at);
     node.pacemaker.cib = None;
-    node.units.remove("bricklayer-supervisor.service");
-    for path in [
-        "/etc/systemd/system/bricklayer-supervisor.service",
-        "/etc/systemd/system/pacemaker.service.d/bricklayer.conf",
-        "/etc/apt/apt.conf.d/60bricklayer",
-        "/etc/apt/apt.conf.d/61bricklayer",
-        "/etc/bricklayer/checks.json",
-        "/usr/local/lib/bricklayer/dpkg",
-        "/usr/local/lib/bricklayer/supervisor",
-    ] {
-        node.files.remove(path);
-    }
+    owned::remove(node, call.stdin);
+    runtime::prune(node);
     node.files.retain(|path, file| {
         let is_secret = devices.iter().any(|device| path.starts_with(&format!("/etc/bricklayer/secrets/{device}.")));
         let is_own_conf = path == "/etc/corosync/corosync.conf" && file.text.starts_with("# bricklayer:");
         let is_listed = ["/etc/corosync/authkey", "/var/lib/bricklayer/drained"].contains(&path.as_str());
-        let is_of_verify = path.contains("/bricklayer/verify") || path.contains("/bricklayer-verify-");
-        let is_of_resource =
-            ["containers", "mariadb", "samba"].iter().any(|it| path.starts_with(&format!("/etc/bricklayer/{it}/")));
-        !(is_secret
-            || is_of_resource
-            || is_of_verify
-            || is_own_conf
-            || is_listed
-            || path.starts_with("/var/lib/pacemaker/lrm/secrets/"))
+        !(is_secret || is_own_conf || is_listed || path.starts_with("/var/lib/pacemaker/lrm/secrets/"))
     });
     silent()
 }

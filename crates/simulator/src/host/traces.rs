@@ -3,55 +3,21 @@
 use std::collections::BTreeSet;
 
 use super::disk::is_below;
+use super::owned;
 use crate::lockstep::state::Holder;
 use crate::program::{Call, failed, printed, silent};
 use crate::world::node::Node;
 use crate::{NodeName, Output, World, tls};
 
 const SECRETS: &str = "/etc/bricklayer/secrets/";
-/// The folders that the scripts list and delete as a whole.
-const FOLDERS: [&str; 13] = [
-    "/etc/bricklayer/notify",
-    "/var/lib/bricklayer/notify",
-    "/etc/bricklayer/samba",
-    "/etc/bricklayer/nfs",
-    "/etc/bricklayer/mariadb",
-    "/etc/bricklayer/containers",
-    "/var/lib/bricklayer/verify",
-    "/var/lib/bricklayer/upgrade",
-    "/var/lib/bricklayer/drill",
-    "/etc/bricklayer/postgresql",
-    "/etc/bricklayer/backups",
-    "/usr/lib/ocf/resource.d/bricklayer",
-    "/usr/local/lib/bricklayer",
-];
-const PREFIXES: [&str; 10] = [
-    "/etc/apt/apt.conf.d/60bricklayer",
-    "/etc/apt/apt.conf.d/61bricklayer",
-    "/etc/bricklayer/checks.json",
-    "/etc/systemd/system/pacemaker.service.d/bricklayer.conf",
-    "/etc/systemd/system/bricklayer-",
-    "/etc/systemd/system/glusterd.service.d/bricklayer.conf",
-    "/etc/systemd/system/sbd.service.d/bricklayer.conf",
-    "/etc/needrestart/conf.d/bricklayer.conf",
-    "/run/bricklayer-",
-    "/run/bricklayer/",
-];
 
-fn own_files(node: &Node, devices: &str) -> BTreeSet<String> {
-    let own = |path: &String| {
-        let is_secret = devices.split(' ').any(|device| path.starts_with(&format!("{SECRETS}{device}.")));
-        let is_listed = PREFIXES.iter().any(|it| path.starts_with(it)) && !path.starts_with("/run/bricklayer/lease");
-        let folder = FOLDERS.iter().find(|folder| is_below(folder, path)).map(ToString::to_string);
-        folder.or_else(|| (is_secret || is_listed).then(|| path.clone()))
-    };
-    let records = (!node.lockstep.is_empty()).then(|| "/var/lib/bricklayer/lockstep".to_owned());
-    node.files
-        .keys()
-        .filter_map(own)
-        .chain(records)
-        .chain(tls::files::own_paths(node).into_iter().map(str::to_owned))
-        .collect()
+fn own_files(node: &Node, devices: &str, owned: &str) -> BTreeSet<String> {
+    let is_secret = |path: &&String| devices.split(' ').any(|device| path.starts_with(&format!("{SECRETS}{device}.")));
+    let mut files = owned::files(node, owned);
+    files.extend(node.files.keys().filter(is_secret).cloned());
+    files.extend(tls::files::own_links(node).map(str::to_owned));
+    files.extend((!node.lockstep.is_empty()).then(|| "/var/lib/bricklayer/lockstep".to_owned()));
+    files
 }
 
 /// The simulator has no earlier configurations of Pacemaker, so it takes all immutable directories for theirs.
@@ -66,7 +32,7 @@ pub fn query_traces(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
     let node = &world.nodes[at];
     let mut text = String::new();
     let mut line = |kind: &str, name: &str, value: &str| text.extend([kind, "\t", name, "\t", value, "\n"]);
-    for path in own_files(node, devices) {
+    for path in own_files(node, devices, call.stdin) {
         line("file", &path, "-");
     }
     for path in immutable_directories(node, paths) {
@@ -104,9 +70,9 @@ pub fn remove_traces(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
     for path in immutable_directories(node, paths) {
         node.sealed.remove(&path);
     }
-    let own = own_files(node, devices);
+    let own = own_files(node, devices, call.stdin);
     node.files.retain(|path, _| !own.iter().any(|own| is_below(own, path)));
-    node.units.retain(|name, _| !name.starts_with("bricklayer-"));
+    owned::remove(node, call.stdin);
     node.lockstep.clear();
     silent()
 }

@@ -12,11 +12,6 @@ pub(super) const TRUSTED: &str = "/etc/bricklayer/tls/ca.pem";
 pub(super) const LINKS: [&str; 3] =
     ["/usr/lib/ssl/glusterfs.pem", "/usr/lib/ssl/glusterfs.key", "/usr/lib/ssl/glusterfs.ca"];
 pub(super) const LINK: &str = "a link to /etc/bricklayer/tls\n";
-const RENEWAL: [&str; 3] = [
-    "/etc/systemd/system/bricklayer-certificates.service",
-    "/etc/systemd/system/bricklayer-certificates.timer",
-    "/usr/local/lib/bricklayer/certificates",
-];
 
 pub(super) struct FakeCertificate {
     pub(super) fingerprint: String,
@@ -68,11 +63,9 @@ pub(super) fn has_folder(node: &Node) -> bool {
     node.files.keys().any(|path| path.starts_with(FOLDER))
 }
 
-/// All that bricklayer has created.
-pub(crate) fn own_paths(node: &Node) -> Vec<&'static str> {
+/// What bricklayer has created in the folders of other programs.
+pub(crate) fn own_links(node: &Node) -> impl Iterator<Item = &'static str> {
     let is_own =
         |path: &&str| node.files.get(*path).is_some_and(|it| it.text == LINK || it.text.starts_with("# bricklayer:"));
-    let renewal = RENEWAL.into_iter().filter(|path| node.files.contains_key(*path));
-    let all = LINKS.into_iter().chain([SECURE_ACCESS]).filter(is_own).chain(renewal).chain([FOLDER]);
-    if has_folder(node) { all.collect() } else { Vec::new() }
+    LINKS.into_iter().chain([SECURE_ACCESS]).filter(is_own).filter(|_| has_folder(node))
 }

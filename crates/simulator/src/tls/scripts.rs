@@ -4,7 +4,7 @@ use super::authority;
 use super::files::{self, FakeCertificate, LINK, LINKS, SECURE_ACCESS, TRUSTED, authorities, has_folder, path};
 use crate::gluster::guard::UNIT;
 use crate::gluster::state::{Volume, is_true};
-use crate::host::disk::is_below;
+use crate::host::owned;
 use crate::host::secrets::decoded;
 use crate::host::state::File;
 use crate::program::{Call, failed, printed, silent};
@@ -175,10 +175,10 @@ pub(crate) fn switch_tls(world: &mut World, at: &NodeName, call: &Call<'_>) -> O
     started
 }
 
-pub(crate) fn remove_tls(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
+pub(crate) fn remove_tls(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let node = world.node_mut(at);
-    let own = files::own_paths(node);
-    node.units.remove("bricklayer-certificates.timer");
-    node.files.retain(|path, _| !own.iter().any(|own| is_below(own, path)));
+    let links: Vec<&str> = files::own_links(node).collect();
+    node.files.retain(|path, _| !links.contains(&path.as_str()));
+    owned::remove(node, call.stdin);
     silent()
 }

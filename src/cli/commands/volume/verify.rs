@@ -218,10 +218,14 @@ impl VerifyCommand<'_> {
         let journal = self.cluster.journal()?;
         let reconciler = self.cluster.reconciler(&journal, TimeLimit::Fixed(Duration::ZERO), self.interrupt.stop());
         let mut commands = DirectCommands::new(&reconciler, &format!("volume/{}/verify", self.name));
-        let mut started = commands.run(node, &program::install()).await;
-        if started.is_ok() {
-            started = commands.run(node, &program::start(self.name, self.args.quick, rate, repair)).await;
-        }
+        let start = program::start(self.name, self.args.quick, rate, repair);
+        let started = async {
+            for command in &program::install() {
+                commands.run(node, command).await?;
+            }
+            commands.run(node, &start).await
+        };
+        let started = started.await;
         commands.release().await;
         started.map_err(|error| self.no_result(&error))?;
         let task = if repair.is_empty() { "comparing the replicas on" } else { "repairing the replicas from" };

@@ -14,18 +14,14 @@ use crate::desired::{conditions, lockstep};
 use crate::features::lockstep::state::MountAgent;
 use crate::model::{Condition, Difference, ServiceName, Step, SubjectState, UnknownReason, Verb};
 use crate::observed::PlanContext;
-use crate::plan::files;
 use crate::plan::planner::Assessment;
-use crate::tools::node;
 use jobs::{ImageJob, POLL, subject};
 use nodes::{mountable, worker};
 
 pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     let images = ImageMount::all(cx);
     for node in cx.spec.nodes.keys().filter(|_| !images.is_empty()) {
-        for (path, text) in program::files() {
-            files::ensure_text(cx, (path, node), text, node::write_program, found);
-        }
+        program::INSTALLATION.assess_files(cx, node, found);
     }
     for image in &images {
         bricks::assess(image, found);

@@ -14,7 +14,7 @@ pub(super) fn worker<'a>(image: &ImageMount<'a>) -> Option<&'a NodeName> {
 pub(super) fn installed(image: &ImageMount<'_>, node: &NodeName) -> Vec<Condition> {
     let facts = image.cx.node_facts(node);
     let packages = facts.known().into_iter().flat_map(|facts| packages::needed(image.cx.spec, facts));
-    let files = program::files().map(|(path, _)| conditions::file_written(path, node));
+    let files = program::INSTALLATION.written(node);
     packages.map(|package| conditions::package_installed(node, package)).chain(files).collect()
 }
 

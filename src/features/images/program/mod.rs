@@ -1,6 +1,5 @@
 //! The program on the nodes, its resource agent, and the commands and queries for them. `README.md` describes them.
 
-use std::sync::LazyLock;
 use std::time::Duration;
 
 use serde::Deserialize;
@@ -8,7 +7,8 @@ use serde::Deserialize;
 use crate::desired::resources::mount::IMAGE_PROGRAM;
 use crate::desired::sections::images::ImageSize;
 use crate::model::{AbsPath, Command, Output, Program, Query, ReadError, Script, VolumeName, script};
-use crate::tools::node::python;
+use crate::tools::node::installation::{Installation, OwnFile};
+use crate::tools::node::runtime::launcher;
 use crate::tools::{field, rows, succeeded};
 
 const QUERY_IMAGE: Script = script!("query-image", "../scripts/sync-flag.sh", "../scripts/query-image.sh");
@@ -19,23 +19,17 @@ const SHARD_BYTES: u64 = 16 << 20;
 /// The progress of a job begins with this while its client creates shards.
 pub(super) const ALLOCATING: &str = "allocating";
 
-macro_rules! modules {
-    ($($module:ident)*) => { [$(include_str!(concat!("image/", stringify!($module), ".py"))),*] };
-}
-
-static TEXT: LazyLock<String> = LazyLock::new(|| {
-    let modules = modules!(
-        drain rpc volfile brick layout blanks system record loop client header claim crash outline filesystem check errors
-        service session jobs reserve create move __main__
-    );
-    python::single_file(concat!("#!/usr/bin/python3 -IS\n", include_str!("image/__init__.py")), &modules)
-});
-
-/// The paths and texts of the programs that each node needs, because Pacemaker probes the mount on all of them.
-#[must_use]
-pub fn files() -> [(&'static str, &'static str); 2] {
-    [(IMAGE_PROGRAM, &TEXT), ("/usr/lib/ocf/resource.d/bricklayer/image", include_str!("agent.sh"))]
-}
+pub(super) const AGENT_FILE: &str = "/usr/lib/ocf/resource.d/bricklayer/image";
+/// Each node needs it, because Pacemaker probes the mount on all of them.
+pub(crate) const INSTALLATION: Installation = Installation {
+    purpose: "the program and the resource agent for [images](images.md)",
+    files: &[
+        OwnFile::program(IMAGE_PROGRAM, launcher!("image")),
+        OwnFile::program(AGENT_FILE, include_str!("agent.sh")),
+    ],
+    units: &["bricklayer-image-*"],
+    ..Installation::NOTHING
+};
 
 /// The state of an image, as its file begins with it.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
@@ -185,17 +179,7 @@ impl ImageTask<'_> {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-
     use super::*;
-
-    #[test]
-    fn the_modules_fit_into_one_file() {
-        let mut names = BTreeSet::new();
-        for line in TEXT.lines().filter_map(|line| line.strip_prefix("def ").or(line.strip_prefix("class "))) {
-            assert!(names.insert(line.split(['(', ':']).next()), "two modules define {line}");
-        }
-    }
 
     #[test]
     fn a_damaged_or_newer_header_is_unknown_and_an_empty_one_is_missing() {

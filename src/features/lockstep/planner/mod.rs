@@ -15,9 +15,7 @@ use crate::desired::{Service, Spec, conditions, lockstep as desired};
 use crate::model::Condition;
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
-use crate::plan::files;
 use crate::plan::planner::Assessment;
-use crate::tools::node;
 
 pub(crate) use hand_over::keeps_plain_agent;
 pub(crate) use record::wait_for_record;
@@ -29,11 +27,9 @@ pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     }
     // Pacemaker probes the mount on every node.
     for name in cx.spec.nodes.keys() {
-        let agent = (program::AGENT_FILE, name);
-        files::ensure_text(cx, agent, program::AGENT_SCRIPT, node::write_program, found);
+        program::AGENT.assess(cx, name, found);
         if desired::volumes_on(cx.spec, name).next().is_some() {
-            let script = (program::SCRIPT_FILE, name);
-            files::ensure_text(cx, script, program::SCRIPT, node::write_program, found);
+            program::DAEMON.assess(cx, name, found);
         }
     }
     let gluster = GlusterState::observed(cx);

@@ -31,7 +31,8 @@ watch_clock() {
   drop_checkpoint 'its clock was set' || return
   stop_watcher
   timeout 5 systemd-run --quiet --collect --unit "bricklayer-clock-$volume" --working-directory "$volatile" \
-    --description "Watch the clock for the checkpoints of volume $volume" python3 -E -S -m worker.clock watcher
+    --description "Watch the clock for the checkpoints of volume $volume" \
+    python3 -E -S -m bricklayer_node.resync.clock watcher
 }
 
 stop_watcher() { timeout 5 systemctl stop "bricklayer-clock-$volume.service" 2>/dev/null; }

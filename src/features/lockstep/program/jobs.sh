@@ -1,15 +1,16 @@
 # Runs slow work in the background, so that the daemon goes on reacting to faults. Only one job runs at a time.
 # shellcheck disable=SC2034,SC2154
 
-# unpack MODULE: writes a module of the worker from the standard input. They are part of this script, so that a running
-# daemon keeps its own version.
-unpack() { mkdir -p -- "$volatile/worker" && cat >"$volatile/worker/$1.py"; }
+# copy_worker: a running daemon keeps its version of the Python package, also if a later `apply` removes that.
+copy_worker() {
+  mkdir -p -- "$volatile" && rm -rf -- "$volatile/bricklayer_node" && cp -a -t "$volatile" -- "$runtime/bricklayer_node"
+}
 
 # exec_worker MODULE ARGUMENT...: replaces the calling subshell.
 exec_worker() {
   module=$1
   shift
-  cd -- "$volatile" && exec python3 -E -S -X utf8 -m "worker.$module" "$@"
+  cd -- "$volatile" && exec python3 -E -S -X utf8 -m "bricklayer_node.resync.$module" "$@"
 }
 
 exec_tasks() { export BRICK_PIDS="$brick_pids" && exec_worker tasks "$volfile" "$own_host" "$@"; }

@@ -15,27 +15,14 @@ use std::sync::LazyLock;
 use sha2::{Digest, Sha256};
 
 use crate::model::{Command, Program, Query};
+use crate::tools::node::installation::{Installation, OwnFile};
+use crate::tools::node::runtime;
 use crate::tools::{MARK, gluster_options, node};
 
 pub use crate::desired::lockstep::{AGENT_FILE, OPTIONS, SCRIPT_FILE, unit_file, unit_name};
 pub use disk::{DiskEvent, DiskHealth};
 pub use report::{CurrentReplicas, DaemonReport};
 pub use vitals::vitals;
-
-/// The shell function `unpack_worker`, which writes these Python modules.
-macro_rules! worker {
-    ($($module:ident)*) => {
-        concat!(
-            "unpack_worker() {\n",
-            $(
-                "unpack ", stringify!($module), " <<'PYTHON' || return\n",
-                include_str!(concat!("worker/", stringify!($module), ".py")),
-                "PYTHON\n",
-            )*
-            "}\n"
-        )
-    };
-}
 
 pub const SCRIPT: &str = concat!(
     include_str!("../../../tools/gluster/brick.sh"),
@@ -46,11 +33,9 @@ pub const SCRIPT: &str = concat!(
     include_str!("firewall.sh"),
     include_str!("inherit.sh"),
     include_str!("pause.sh"),
-    worker!(
-        __init__ blanks brick clock comparison contents crew drain files flush gaps handles healer layout listing
-        locked marks metadata names programs race refill repair replica results rpc scans sectors space tasks tree
-        volfile
-    ),
+    "runtime=",
+    runtime::version_folder!(),
+    "\n",
     include_str!("jobs.sh"),
     include_str!("generation.sh"),
     include_str!("checkpoint.sh"),
@@ -72,6 +57,18 @@ pub const SCRIPT: &str = concat!(
 );
 
 pub const AGENT_SCRIPT: &str = include_str!("mount.sh");
+
+pub(crate) const AGENT: OwnFile = OwnFile::program(AGENT_FILE, AGENT_SCRIPT);
+pub(crate) const DAEMON: OwnFile = OwnFile::program(SCRIPT_FILE, SCRIPT);
+pub(crate) const INSTALLATION: Installation = Installation {
+    purpose: "the daemon and the resource agent of a volume in [lockstep](lockstep.md). The daemon also keeps an \
+              nftables table, a control group and a volfile for the service's client, and can add the routing table \
+              24007 for a client that it has taken over.",
+    files: &[DAEMON, AGENT],
+    units: &["bricklayer-lockstep-*", "bricklayer-clock-*"],
+    state: &["/var/lib/bricklayer/lockstep", "/run/bricklayer-lockstep-*.version"],
+    ..Installation::NOTHING
+};
 
 /// Whether the `options` of a volume include all of [`OPTIONS`].
 #[must_use]
@@ -128,15 +125,13 @@ impl DaemonUnit<'_> {
     }
 
     fn text_with(&self, version: &str) -> String {
-        let Self { owner, volume, .. } = self;
         format!(
-            "{MARK} {owner}\n[Unit]\nDescription=Keep the replicas of volume {volume} in lockstep\n\
-             StartLimitIntervalSec=0\nAfter=network.target glusterd.service\nBefore=pacemaker.service\n\n\
-             [Service]\nExecStartPre=-/bin/sh -c 'echo {version} >{}'\nExecStart={SCRIPT_FILE} {}\n\
-             Restart=always\nRestartSec=1\nWatchdogSec=20\nWatchdogSignal=SIGKILL\nNotifyAccess=all\nTimeoutStopSec=3\n\
-             OOMScoreAdjust=-900\nOOMPolicy=continue\n\n[Install]\nWantedBy=multi-user.target\n",
-            version_file(volume),
-            self.arguments()
+            include_str!("lockstep.service"),
+            owner = self.owner,
+            volume = self.volume,
+            version = version,
+            version_file = version_file(self.volume),
+            arguments = self.arguments(),
         )
     }
 

@@ -44,7 +44,12 @@ impl DaemonReport {
     #[must_use]
     pub fn parse(value: &str) -> Option<Self> {
         let fields: Vec<&str> = value.split(',').collect();
-        let [run, _, epoch, current, since, brick, _, _, _, _, ..] = fields[..] else { return None };
+        // The oldest daemon has only so many fields.
+        let [run, _echo, epoch, current, since, brick, _step, _sealed, unclean, _asks, ref later @ ..] = fields[..]
+        else {
+            return None;
+        };
+        let [_detached, inherited, doubts, rejects] = std::array::from_fn(|index| later.get(index).copied());
         let current = match current {
             "both" => CurrentReplicas::Both,
             "none" => CurrentReplicas::Unrecorded,
@@ -55,17 +60,16 @@ impl DaemonReport {
         };
         let since = since.parse().ok().filter(|seconds| *seconds > 0);
         let since = since.and_then(|seconds| Timestamp::from_second(seconds).ok());
-        let flag = |index: usize| fields.get(index) == Some(&"true");
         Some(Self {
             replica: run.split('.').next()?.to_owned(),
             epoch: epoch.parse().ok()?,
             current,
             since,
             brick: brick.to_owned(),
-            is_unclean: flag(8),
-            has_inherited_client: flag(11),
-            doubts_peer_is_off: flag(12),
-            rejects_peer: fields.get(13).is_some_and(|run| *run != "-"),
+            is_unclean: unclean == "true",
+            has_inherited_client: inherited == Some("true"),
+            doubts_peer_is_off: doubts == Some("true"),
+            rejects_peer: rejects.is_some_and(|run| run != "-"),
         })
     }
 }

@@ -62,9 +62,8 @@ fn is_of_removed_service(database: &Database<'_>) -> bool {
 
 /// Installs bricklayer's script that starts and stops `PostgreSQL`, on all nodes that may run a database.
 pub(super) fn control_program(cx: &PlanContext<'_>, found: &mut Assessment) {
-    let (path, text) = (server::CONTROL_FILE, server::control());
     for name in lookups::nodes(cx.spec) {
-        files::ensure_text(cx, (path, name), text, node::write_program, found);
+        server::INSTALLATION.assess_files(cx, name, found);
     }
 }
 

@@ -13,6 +13,7 @@ use crate::desired::Mount;
 pub use crate::desired::resources::postgresql::{CONTROL_FILE, SOCKETS, USER, program_for};
 use crate::model::secret_masking::{MASK, is_secret};
 use crate::model::{AbsPath, Command, Difference, Output, Program, Query, ReadError, Script, script};
+use crate::tools::node::installation::{Installation, OwnFile};
 use crate::tools::node::{Family, NodeFacts};
 use crate::tools::{field, rows, succeeded};
 
@@ -280,11 +281,12 @@ pub fn write(path: &str, text: &str) -> Command {
     Command::changes(Program::Script(WRITE_CONFIG), [path, "0640", USER]).with_input(text)
 }
 
-/// The text of the script that replaces `pg_ctl` on the nodes, at [`CONTROL_FILE`].
-#[must_use]
-pub fn control() -> &'static str {
-    PG_CTL.text
-}
+pub(crate) const INSTALLATION: Installation = Installation {
+    purpose: "start PostgreSQL after syncing the database to disk; its settings, and the state of an upgrade",
+    files: &[OwnFile::program(CONTROL_FILE, PG_CTL.text)],
+    state: &["/etc/bricklayer/postgresql", "/var/lib/bricklayer/upgrade"],
+    ..Installation::NOTHING
+};
 
 /// Whether `text`, the content of [`CREATECLUSTER`], prevents packages from creating a database by themselves.
 #[must_use]

@@ -10,11 +10,8 @@ for path in $files; do
     exit 3
   fi
 done
-systemctl stop bricklayer-supervisor.service 2>/dev/null || :
-systemctl stop 'bricklayer-verify-*' 'bricklayer-compare-*' 'bricklayer-clock-*' 'bricklayer-notify.*' \
-  'bricklayer-certificates.*'
-# A drill that was killed leaves these.
-systemctl stop bricklayer-drill.service 2>/dev/null || :
+stop_owned
+# A drill that was killed leaves this.
 nft delete table inet bricklayer-drill 2>/dev/null || :
 immutable_directories "$@" | while read -r path; do chattr -i -- "$path"; done
 for path in $files; do rm -rf --one-file-system -- "$path"; done

@@ -6,25 +6,12 @@ $units/glusterd.service.d $units/pacemaker.service.d $units/sbd.service.d"
 
 # own_files DEVICES: prints bricklayer's files and folders. DEVICES has the names of the fence devices.
 own_files() {
-  tls_files
-  for device in $1; do set -- "$@" /etc/bricklayer/secrets/"$device".*; done
-  shift
-  for unit in drill.service join.service supervisor.service 'lockstep-*' 'backup-*' 'repository-*' 'verify-*' \
-    samba.service nfs.service 'container-*' 'mariadb-*' 'notify.*'; do
-    # shellcheck disable=SC2086 # a pattern
-    set -- "$@" "$units"/*.wants/bricklayer-$unit "$units"/bricklayer-$unit
+  tls_links
+  owned_files
+  for device in $1; do
+    for path in /etc/bricklayer/secrets/"$device".*; do if [ -e "$path" ]; then printf '%s\n' "$path"; fi; done
   done
-  if grep -qsx '# bricklayer: hold' /usr/sbin/policy-rc.d; then set -- "$@" /usr/sbin/policy-rc.d; fi
-  for path in "$@" "$units/glusterd.service.d/bricklayer.conf" /etc/needrestart/conf.d/bricklayer.conf \
-    "$units/pacemaker.service.d/bricklayer.conf" "$units/sbd.service.d/bricklayer.conf" /etc/apt/apt.conf.d/60bricklayer \
-    /etc/apt/apt.conf.d/61bricklayer /etc/bricklayer/checks.json /etc/bricklayer/samba /etc/bricklayer/nfs \
-    /etc/bricklayer/containers /etc/bricklayer/mariadb /etc/bricklayer/notify /var/lib/bricklayer/notify \
-    /etc/bricklayer/postgresql /etc/bricklayer/backups /usr/lib/ocf/resource.d/bricklayer /usr/local/lib/bricklayer \
-    /var/lib/bricklayer/drill /var/lib/bricklayer/lockstep /var/lib/bricklayer/update /var/lib/bricklayer/upgrade \
-    /var/lib/bricklayer/verify /run/bricklayer/* /run/bricklayer-lockstep-*.version /run/bricklayer-fence-checks; do
-    case $path in /run/bricklayer/lease* | /run/bricklayer/lock | /run/bricklayer/step) continue ;; esac
-    if [ -e "$path" ] || [ -L "$path" ]; then printf '%s\n' "$path"; fi
-  done
+  if grep -qsx '# bricklayer: hold' /usr/sbin/policy-rc.d; then echo /usr/sbin/policy-rc.d; fi
 }
 
 # immutable_directories PATH...: prints the mount points that are immutable and empty. Pacemaker keeps its last hundred

@@ -7,7 +7,7 @@ use crate::desired::rules::services::{ServiceResource, all_resources};
 use crate::desired::{Recovery, Spec};
 use crate::model::{Address, Interval, NodeName};
 
-pub(super) const FILE: &str = "/etc/bricklayer/checks.json";
+pub(super) const FILE: &str = crate::features::supervisor::files::CHECKS_FILE;
 const START_WITHIN: Interval = Interval::seconds(120);
 const FAIL_AFTER: Interval = Interval::seconds(30);
 

@@ -1,7 +1,7 @@
 //! Runs the check of each started resource once. A node runs only the checks that `apply` has installed on it.
 
 use super::settings;
-use crate::features::supervisor::files::{PROGRAM, PROGRAM_FILE};
+use crate::features::supervisor::files::PROGRAM;
 use crate::model::{Command, NodeName, NodeQuery, Observed, Output, Program, Query, ReadError, ServiceName};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
@@ -30,7 +30,7 @@ impl<'a> CheckedResource<'a> {
             let has = |path, text: &str| {
                 cx.query(node, &node::text_of(path)).known().is_some_and(|it| it.as_deref() == Some(text))
             };
-            let is_installed = has(settings::FILE, &settings::text(cx.spec, node)?) && has(PROGRAM_FILE, &PROGRAM);
+            let is_installed = has(settings::FILE, &settings::text(cx.spec, node)?) && has(PROGRAM.path, PROGRAM.text);
             let result = is_installed.then(|| cx.query(node, &probe(&id)));
             Some(Self { service: entry.service_name, id, node, result })
         })
@@ -42,7 +42,7 @@ impl<'a> CheckedResource<'a> {
 }
 
 fn probe(resource: &str) -> Query<ProbeResult> {
-    let command = Command::reads(Program::Tool("/usr/bin/python3"), ["-IS", PROGRAM_FILE, "probe", resource]);
+    let command = Command::reads(Program::Tool("/usr/bin/python3"), ["-IS", PROGRAM.path, "probe", resource]);
     Query { command, read }
 }
 

@@ -16,18 +16,13 @@ links() {
   done
 }
 
-# tls_files: prints all that bricklayer has created. The folder comes last, because it shows that something is left.
-tls_files() {
+# tls_links: prints what bricklayer has created in the folders of other programs.
+tls_links() {
   [ -d "$tls_folder" ] || return 0
   links | while read -r link target; do
     if [ "$(readlink -- "$link")" = "$target" ]; then echo "$link"; fi
   done
   if grep -qs '^# bricklayer:' "$secure_access"; then echo "$secure_access"; fi
-  for own_file in /etc/systemd/system/timers.target.wants/bricklayer-certificates.timer \
-    /etc/systemd/system/bricklayer-certificates.* /usr/local/lib/bricklayer/certificates "$tls_cache"; do
-    if [ -e "$own_file" ]; then echo "$own_file"; fi
-  done
-  echo "$tls_folder"
 }
 
 # volume_mode VOLUME: prints on, off or mixed, by the options that glusterd has stored on this node.

@@ -1,6 +1,5 @@
 # remove-tls: deletes all keys and certificates that bricklayer has installed.
 set -eu
-systemctl stop 'bricklayer-certificates.*'
-for path in $(tls_files); do rm -rf --one-file-system -- "$path"; done
-systemctl daemon-reload
+for path in $(tls_links); do rm -f -- "$path"; done
+remove_owned
 sync --file-system /etc/ /usr/lib/

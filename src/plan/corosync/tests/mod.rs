@@ -146,6 +146,7 @@ impl FakeNode {
                 Some(text) => says(text.to_owned()),
                 None => fails(1, "cat: No such file or directory"),
             },
+            ("query-runtime", [_]) => says("complete\n".to_owned()),
             ("query-authkey", []) => {
                 says(self.key.map_or_else(|| "-\t-\t-\n".to_owned(), |digest| format!("{digest}\t400\troot:root\n")))
             }
@@ -171,7 +172,7 @@ impl FakeNode {
 
     /// Every node already has the supervisor.
     fn file(&self, path: &str) -> Option<&str> {
-        let of_supervisor = supervisor::files::all(Family::Debian).find(|(own, _)| *own == path).map(|(_, text)| text);
+        let of_supervisor = supervisor::files::all(Family::Debian).find(|it| it.path == path).map(|it| it.text);
         self.files.get(path).map(String::as_str).or(of_supervisor)
     }
 
@@ -453,7 +454,7 @@ fn a_node_that_joins_after_its_heal_joins_by_itself() {
     let ready = |node: &mut FakeNode| {
         let unit = super::join::unit(&spec(&file), &NodeName::new("node01").unwrap());
         node.files.insert(join_unit::UNIT_FILE.to_owned(), unit);
-        node.files.insert(join_unit::SCRIPT_FILE.to_owned(), join_unit::script().to_owned());
+        node.files.insert(join_unit::SCRIPT_FILE.to_owned(), join_unit::INSTALLATION.files[0].text.to_owned());
         node.at_boot = vec![join_unit::UNIT];
     };
     let cluster = TestCluster::running(FILE).with_spec(&file).with_all(ready);

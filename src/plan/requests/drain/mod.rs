@@ -12,13 +12,14 @@ mod obstacles;
 use std::time::Duration;
 
 use super::request::RequestPlanner;
+use crate::desired::roles::Lockstep;
 use crate::desired::{Spec, conditions};
 use crate::model::{
     Command, Condition, Difference, Hazard, Lane, Next, NodeName, Place, Risk, Sentence, Step, Subject, SubjectKind,
     SubjectState, Verb,
 };
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::roles::StateRoles;
+use crate::observed::roles::LockstepState;
 use crate::observed::{PlanContext, systemd_units};
 use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::pacemaker::wait_for_services;
@@ -143,7 +144,7 @@ impl Drain<'_> {
     /// Waits until the replica sets with bricks on this node are healed. No brick is stopped before.
     fn heal(&self, found: &mut Assessment) {
         let pending = self.state.entries_to_heal();
-        let resync = |volume: &str| StateRoles::of(self.state.cx).lockstep.running_resync(self.state.cx, volume);
+        let resync = |volume: &str| Lockstep.running_resync(self.state.cx, volume);
         let mut met = true;
         for (name, entries) in pending.iter().filter(|(_, entries)| **entries > 0) {
             met = false;

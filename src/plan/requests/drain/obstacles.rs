@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use crate::desired::roles::Lockstep;
 use crate::desired::{lockstep, volume_shape};
 use crate::model::{
     Blocked, Cause, Next, NodeName, Observed, Request, ServiceName, Step, UnknownReason, VolumeName, Work,
 };
 use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::roles::StateRoles;
+use crate::observed::roles::LockstepState;
 use crate::observed::systemd_units::{self, Units};
 use crate::observed::{PlanContext, corosync, drained};
 use crate::plan::pacemaker::{wait_for_services, why_only_on};
@@ -101,7 +102,7 @@ impl<'a> DrainCandidate<'a> {
 
     /// The lockstep volumes that need this node, because the other replica is not known to be current or has no daemon.
     pub(super) fn volumes_to_resync(&self) -> Vec<&'a VolumeName> {
-        StateRoles::of(self.cx).lockstep.volumes_needing(self.cx, self.pacemaker(), self.node)
+        Lockstep.volumes_needing(self.cx, self.pacemaker(), self.node)
     }
 
     fn lockstep_obstacle(&self) -> Option<Blocked> {
@@ -111,7 +112,7 @@ impl<'a> DrainCandidate<'a> {
         if self.marked == Some(true) && !systemd_units::running_cluster_units(&self.units).is_empty() {
             return None;
         }
-        let because = match StateRoles::of(self.cx).lockstep.volume_depending_on(self.cx, node) {
+        let because = match Lockstep.volume_depending_on(self.cx, node) {
             Some(name) => format!("{node} has the only current replica of volume {name}"),
             None => format!("no running lockstep daemon reports the other replica of volume {name} as current"),
         };
@@ -268,9 +269,8 @@ impl<'a> DrainCandidate<'a> {
             self.check_served(name, brick)?;
         }
         // The daemon lowers the quorum of a lockstep volume, and its record says whether the other replica is current.
-        let protocol = StateRoles::of(self.cx).lockstep;
         if lockstep::volumes(self.cx.spec)
-            .any(|(it, volume)| it.as_str() == name && protocol.needs_record(self.cx, it, volume))
+            .any(|(it, volume)| it.as_str() == name && Lockstep.needs_record(self.cx, it, volume))
         {
             return Ok(0);
         }

@@ -79,19 +79,18 @@ impl BackedUp {
 
     /// Lets `backup run` on `node` begin long after the last backup.
     fn fail_for_weeks(&self, node: &str) {
-        self.patch_script(node, r#"s/"${2:-}" "$(now)"/"${2:-}" 4000000000/"#);
+        self.patch_program(node, "jobs.py", "s/str(now()))$/str(4000000000))/");
     }
 
     /// Lets all older backups of `nightly` on `node` expire, as if its last one were made after more than `keep`.
     fn skip_weeks(&self, node: &str) {
-        self.patch_script(node, r#"s/:-0}" "${1:-0}"$/:-0}" 4000000000/"#);
+        self.patch_program(node, "retention.py", "s/now = max(now,/now = max(4000000000,/");
     }
 
-    /// The nodes have the clock of this machine, so only the script can take a later time.
-    fn patch_script(&self, node: &str, change: &str) {
-        let script = "/usr/local/lib/bricklayer/backup";
-        self.lab
-            .sh(node, &format!("sed -i '{change}' {script} && grep 4000000000 {script} && {script} nightly configure"));
+    /// The nodes have the clock of this machine, so only the program can take a later time. `apply` undoes this.
+    fn patch_program(&self, node: &str, file: &str, change: &str) {
+        let file = format!("/usr/local/lib/bricklayer/python/*/bricklayer_node/backup/{file}");
+        self.lab.sh(node, &format!("sed -i '{change}' {file} && grep 4000000000 {file}"));
     }
 }
 

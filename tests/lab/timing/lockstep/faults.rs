@@ -19,7 +19,7 @@ done";
 /// All nodes have the clock of this machine. So this only makes the watcher's timer tick, as a step of the clock does.
 const SET_CLOCK: &str = r#"cd /run/bricklayer/lockstep-data00 && python3 -c "
 import ctypes
-from worker.programs import LIBC, borrow
+from bricklayer_node.resync.programs import LIBC, borrow
 LIBC.timerfd_settime(borrow($(cat watcher), 0), 0, (ctypes.c_long * 4)(0, 0, 0, 1), None)""#;
 const BOOT_ID: &str = "cat /proc/sys/kernel/random/boot_id";
 

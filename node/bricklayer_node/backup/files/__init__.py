@@ -1,0 +1,1 @@
+"""The backups of the files on a volume."""

@@ -1,0 +1,202 @@
+"""The files of a volume, as the source of a backup."""
+
+from __future__ import annotations
+
+import calendar
+import os
+import time
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from ...files import read_pairs, read_text, sync
+from ..catalog import Catalog, Listing, Target, UnusableError, refresh_catalog, run_limited
+from ..phases import need_whole
+from ..restic import Restic, tags_of
+from ..retention import Entry
+from ..settings import STAGING, Backup, all_backups
+from ..source import Activity, Source
+from ..system import EXPECTED, BackupError, now
+from . import quiesce
+from .attributes import copy_access, last_exchange, mark_exchange
+from .extract import Extraction, snapshots_folder, sync_tree
+from .snapshot import INTERNAL, Snapshot
+
+
+class Files(Source):
+    owner, config_name = "root", "restic.env"
+
+    def __init__(self, backup: Backup) -> None:
+        super().__init__(backup)
+        self.restic, self.root = Restic(self), backup.root
+
+    def commands(self) -> dict[str, Callable[..., None]]:
+        def replace_process(*arguments: str | Path) -> None:
+            stage = self.restic.stage(*arguments)
+            os.execvpe("restic", [*map(str, stage.command)], stage.environment or {})
+
+        return {
+            "probe": lambda: replace_process("cat", "config", "--no-lock", "--no-cache"),
+            "mount-snapshots": lambda: replace_process("mount", "--no-lock", snapshots_folder(self.backup)),
+        }
+
+    def config_text(self) -> str:
+        return self.restic.config_text()
+
+    def create_repository(self) -> None:
+        self.restic.logged("the repository cannot be created", "init")
+
+    def list_repository(self) -> Listing | None:
+        if (snapshots := self.restic.snapshots("complete")) is None:
+            return None
+        snapshots.sort(key=lambda it: it["time"])
+        return Listing(tags_of(snapshots[-1]).get("volume", "") if snapshots else "", [*map(self.entry, snapshots)])
+
+    def entry(self, snapshot: Any) -> Entry:
+        tags = tags_of(snapshot)
+        # All snapshots are made in UTC.
+        began = calendar.timegm(time.strptime(snapshot["time"][:19], "%Y-%m-%dT%H:%M:%S"))
+        is_live = self.backup.values["has_database"] and tags.get("service") != "stopped"
+        untested, tested = ("live", "restored") if is_live else ("-", "verified")
+        check = "failed" if "failed" in tags else tested if "verified" in tags else untested
+        ended = int(tags.get("ended", began))
+        return Entry(snapshot["short_id"], "snapshot", began, ended, check=check, used=tags.get("used", "-"))
+
+    def volume_id(self) -> str:
+        with suppress(FileNotFoundError):
+            return read_pairs(Path("/var/lib/glusterd/vols", self.backup.volume, "info")).get("volume-id", "")
+        return ""
+
+    def activity(self) -> Activity | None:
+        return Activity(self.volume_id()) if self.backup.is_mounted() else None
+
+    def tidy(self) -> None:
+        self.restic.trim_cache()
+
+    def release_service(self, holder: Backup) -> None:
+        quiesce.release_hold(holder)
+
+    def is_catalog_enough(self, catalog: Catalog) -> bool:
+        """The cost of a listing grows with the number of snapshots."""
+        backup, last = self.backup, catalog.last
+        if not last or catalog.good or read_text(backup.state / "failed-repository"):
+            return False
+        is_current = catalog.source == self.volume_id() and last.began >= backup.schedule.last_time(now())
+        return is_current and run_limited(backup, "probe", 60).returncode == 0
+
+    def is_taken(self) -> bool:
+        # The backup itself reports a failure.
+        with suppress(*EXPECTED):
+            self.restic.remove_stale_locks()
+            return bool(self.restic.locks())
+        return False
+
+    def back_up(self, *, is_full: bool) -> None:
+        """A full backup also reads the files whose size and times have not changed."""
+        backup, restic, last = self.backup, self.restic, Catalog.of(self.backup).last
+        quiesce.run_before(backup)
+        backup.step("backing up the files")
+        restic.need_room()
+        restic.remove_stale_locks()
+        # Another node may be restoring the volume.
+        exchange, tags = last_exchange(self.root), "complete"
+        need_whole(backup)
+        # Release f8dbaf4b recorded no size, and could keep old contents.
+        snapshot = Snapshot(restic, self.volume_id(), *(["--force"] if is_full or (last and last.used == "-") else []))
+        # A file that was replaced just then still exists, and belongs in the backup.
+        for _ in range(2):
+            if snapshot.lacks_replaced_files():
+                snapshot = Snapshot(restic, self.volume_id(), "--parent", snapshot.id)
+        if backup.values["stop"]:
+            snapshot, tags = self.save_last_changes(snapshot), f"{tags},service=stopped"
+        need_whole(backup)
+        if last_exchange(self.root) != exchange:
+            raise BackupError("a restore has changed the volume during the backup")
+        snapshot.need_all_files()
+        # restic also saves an incomplete snapshot, so only one with a tag counts. It records only when a backup began,
+        # and does not know which files have holes.
+        room = os.statvfs(self.root)
+        tags += f",ended={now()},used={(room.f_blocks - room.f_bfree) * room.f_frsize}"
+        restic.locking("the snapshot cannot be tagged", "tag", "--add", tags, snapshot.id)
+
+    def save_last_changes(self, draft: Snapshot) -> Snapshot:
+        """The service is down only for the files that have changed since the first pass."""
+        quiesce.stop_programs(self.backup)
+        self.backup.step("backing up the last changes")
+        with quiesce.released_if_stalled(self.backup):
+            snapshot = Snapshot(self.restic, self.volume_id(), "--parent", draft.id)
+        if not quiesce.are_programs_held(self.backup):
+            raise BackupError("the service has started during the backup")
+        quiesce.release_hold(self.backup)
+        self.restic.locking("the first pass cannot be removed", "forget", draft.id)
+        return snapshot
+
+    def change_tags(self, entry: Entry, *options: str) -> None:
+        """A new tag changes the ID of a snapshot, so only a failure and the next success get one."""
+        if self.backup.is_mounted():
+            self.restic.remove_stale_locks()
+            self.restic.locking("the result cannot be recorded", "tag", *options, entry.label)
+
+    def mark_failed(self, entry: Entry) -> None:
+        self.change_tags(entry, "--add", "failed")
+
+    def expire(self, catalog: Catalog, fates: Sequence[str], *, makes_room: bool) -> None:
+        expired = [it.label for it, fate in zip(catalog.entries, fates) if fate == "expired"]
+        self.restic.forget(expired, makes_room=makes_room)
+
+    def verify(self, folder: Path, target: Target) -> str:
+        """restic checks the hash of everything that it reads."""
+        extraction = Extraction(self.restic, folder, target, is_test=True)
+        extraction.run()
+        self.backup.step("checking the repository")
+        entry = extraction.entry
+        try:
+            self.restic.logged("the repository is damaged", "check", "--no-lock")
+        except BackupError as error:
+            raise UnusableError(str(error), entry) from None
+        if Catalog.of(self.backup).good:
+            self.change_tags(entry, "--remove", "failed", "--add", "verified")
+            entry = refresh_catalog(self.backup).last or entry
+        return f"backup {entry.label} restores, and the repository is consistent"
+
+    def restore_beside(self, folder: Path, target: Target, path: str) -> Path:
+        Extraction(self.restic, folder, target).run(path)
+        return folder / "data"
+
+    def stage(self, folder: Path, target: Target) -> None:
+        # A backup keeps running if its lines are deleted, so the planner does not know all repositories.
+        for values in (it.values for it in all_backups() if it.values["type"] == "directory"):
+            if (place := values["base"] + values["below"]).startswith(f"{self.root}/"):
+                raise BackupError(f"the restore would delete the repository {place}; restore with `--beside`")
+        Extraction(self.restic, folder, target).run()
+        self.backup.step("syncing the files")
+        sync_tree(folder / "data")
+
+    def prepare_exchange(self) -> None:
+        (old := self.backup.staging / "old/data").mkdir(parents=True, exist_ok=True)
+        copy_access(self.root, old)
+
+    def take_out(self, folder: Path) -> None:
+        mark_exchange(self.root)
+        for name in os.listdir(self.root):
+            if not name.startswith(STAGING) and name not in INTERNAL:
+                (self.root / name).rename(folder / "data" / name)
+        sync(folder / "data")
+
+    def put_in(self, folder: Path) -> None:
+        for name in os.listdir(folder / "data"):
+            (folder / "data" / name).rename(self.root / name)
+        copy_access(folder / "data", self.root)
+        mark_exchange(self.root)
+
+    def take_over(self) -> None:
+        """Gives the last backup of a lost volume the ID of this one. The lost nodes can have left locks."""
+        if Catalog.of(self.backup).source == self.volume_id():
+            return
+        catalog = refresh_catalog(self.backup)
+        if catalog.last and catalog.source != self.volume_id():
+            self.restic.locking("the repository cannot be unlocked", "unlock", "--remove-all")
+            change = ["--remove", f"volume={catalog.source}", "--add", f"volume={self.volume_id()}"]
+            self.restic.locking("the snapshot cannot be tagged", "tag", *change, catalog.last.label)
+            refresh_catalog(self.backup)

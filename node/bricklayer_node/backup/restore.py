@@ -1,0 +1,101 @@
+"""Restores next to the data in use, and exchanges the two. `phases.py` has the order."""
+
+from __future__ import annotations
+
+import time
+
+from ..commands import PROGRAMS, CommandError, run
+from ..files import read_text, replace_file
+from .catalog import find_target, run_limited
+from .phases import enter, need_whole, phase, read_phase, remove_staging
+from .settings import Backup
+from .source import Source
+from .system import BackupError, exists, install_folder, names_in, record
+
+
+def make_staging(backup: Backup) -> None:
+    """Other nodes look for this folder.
+
+    If they do so during the mkdir, the brick creates the folder's handle twice, and GlusterFS 10 and 11 undo the mkdir
+    with "File exists".
+    """
+    try:
+        install_folder(backup.staging, 0o711)
+    except CommandError:
+        time.sleep(1)
+        install_folder(backup.staging, 0o711)
+
+
+def stage(source: Source, target: str, job: str) -> None:
+    backup = source.backup
+    backup.need_mount()
+    if phase(backup) not in ("none", "staging", "staged", "returned"):
+        raise BackupError("another restore is not finished")
+    is_own = read_text(backup.staging / "backup") == f"{backup.name}\n"
+    if target == "latest" or read_phase(backup)[:2] != ["staged", target] or not is_own:
+        make_staging(backup)
+        enter(backup, "staging", target, job)
+        record(backup.staging / "backup", backup.name)
+        source.stage(backup.staging / "new", find_target(backup, target))
+    enter(backup, "staged", target, job)
+
+
+def list_old(backup: Backup) -> str:
+    return "\n".join(names_in(backup.staging / "old/data")).rstrip("\n") + "\n"
+
+
+def update_outline() -> None:
+    """Lets the bricks show at once which database an image has now."""
+    if exists(PROGRAMS / "image"):
+        run(PROGRAMS / "image", "outline")
+
+
+def swap(source: Source) -> None:
+    backup, old = source.backup, source.backup.staging / "old"
+    if phase(backup) == "staged":
+        source.prepare_exchange()
+        enter(backup, "clearing")
+    if phase(backup) == "clearing":
+        source.take_out(old)
+        replace_file(old / "list", list_old(backup), 0o600)
+        enter(backup, "filling")
+    if phase(backup) == "filling":
+        source.put_in(backup.staging / "new")
+        enter(backup, "swapped")
+    update_outline()
+
+
+def swap_back(source: Source) -> None:
+    backup, old = source.backup, source.backup.staging / "old"
+    if phase(backup) in ("filling", "swapped", "unfilling"):
+        # If a user has moved the old data back, it would now be taken for the restored data, and removed.
+        if exists(old / "list") and list_old(backup) != read_text(old / "list"):
+            hint = "end the restore by hand, as the runbook describes"
+            raise BackupError(f"the old data in {old}/data was changed; {hint}")
+        enter(backup, "unfilling")
+    elif phase(backup) == "clearing":
+        enter(backup, "unclearing")
+    if phase(backup) == "unfilling":
+        source.take_out(backup.staging / "new")
+        enter(backup, "unclearing")
+    if phase(backup) == "unclearing":
+        source.put_in(old)
+        source.note_cancellation()
+        enter(backup, "returned")
+    update_outline()
+
+
+def finish(source: Source) -> None:
+    backup = source.backup
+    backup.need_mount()
+    backup.step("removing the data that is no longer needed")
+    need_whole(backup)
+    # `status` must no longer suggest continuing, which would restore again.
+    (backup.state / "restore").unlink(missing_ok=True)
+    if phase(backup) == "swapped":
+        source.take_over()
+        # An unreachable second repository must not block the restore. It gets a full backup of the new timeline.
+        for peer in (it for it in backup.peers() if it.name != backup.name):
+            if peer.values["kind"] == backup.values["kind"]:
+                run_limited(peer, "take-over", 300)
+    remove_staging(backup)

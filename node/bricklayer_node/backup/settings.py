@@ -1,0 +1,86 @@
+"""One backup on this node: the settings that `apply` has written, and the places that follow from them."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from pathlib import Path
+
+from ..commands import PROGRAMS
+from ..files import read_pairs
+from ..mounts import mounts
+from ..schedule import Schedule
+from .retention import Retention
+from .system import BackupError, install_folder, record
+
+PROGRAM = PROGRAMS / "backup"
+SETTINGS = Path("/etc/bricklayer/backups")
+STORED = Path("/var/lib/bricklayer/backups")
+# The user postgres needs this folder, and cannot enter /run/bricklayer.
+VOLATILE = Path("/run/bricklayer-backup")
+STAGING = ".bricklayer-restore"
+
+
+class NotInstalledError(BackupError):
+    pass
+
+
+class Backup:
+    def __init__(self, name: str) -> None:
+        self.name, self.folder, self.state, self.run = name, SETTINGS / name, STORED / name, VOLATILE / name
+        self.settings_file = self.folder / "backup.settings"
+        if not self.settings_file.is_file():
+            raise NotInstalledError(f"backup {name} is not installed")
+        # `src/features/backups/settings.rs` has the keys. Each kind of source and of repository has its own.
+        self.values = values = defaultdict(str, read_pairs(self.settings_file))
+        self.volume, self.root = values["volume"], Path(values["root"])
+        self.schedule = Schedule(self.number("period"), self.number("offset"))
+        verification = Schedule(self.number("verify_period"), self.number("verify_offset"))
+        self.verification = verification if verification.period else None
+        hours = self.number("keep_hours") or (self.number("keep_days") or 14) * 24
+        daily, weekly, monthly = (self.number(f"keep_{it}") for it in ("daily", "weekly", "monthly"))
+        self.retention = Retention(hours, daily, weekly, monthly, verification.period)
+        # The programs read only these files, which `configure` replaces after it has tried the new ones.
+        self.live = self.folder / "live"
+        self.scratch = Path(values["scratch"], "bricklayer", name)
+        self.staging = self.root / STAGING
+        # The output of the running program, which shows the progress.
+        self.log = self.run / "log"
+        self.timer, self.service = f"bricklayer-backup-{name}.timer", f"bricklayer-backup-{name}.service"
+
+    def number(self, key: str) -> int:
+        return int(self.values[key] or 0)
+
+    def job_unit(self, job: str) -> str:
+        return f"bricklayer-job-{self.name}:{job}.service"
+
+    def copy_unit(self, purpose: str) -> str:
+        """It runs a server on a restored copy, or mounts the snapshots."""
+        return f"bricklayer-copy-{self.name}:{purpose}.service"
+
+    def is_mounted(self) -> bool:
+        """Whether the volume, or its image, is mounted here. Does not access it, because it could hang."""
+        paths = {it.path for it in mounts() if it.type == "fuse.glusterfs" or it.source.startswith("/dev/bricklayer/")}
+        return str(self.root) in paths or str(self.root.resolve()) in paths
+
+    def need_mount(self) -> None:
+        if not self.is_mounted():
+            raise BackupError(f"volume {self.volume} is not mounted on this node")
+
+    def make_scratch(self) -> None:
+        """restic would create these folders so that only root can enter them."""
+        for folder in (self.scratch.parent, self.scratch):
+            if not folder.is_dir() or folder.stat().st_mode & 0o777 != 0o755:
+                install_folder(folder, 0o755)
+
+    def step(self, text: str) -> None:
+        """Reports what a job does now."""
+        self.log.write_bytes(b"")
+        record(self.run / "step", text)
+
+    def peers(self) -> list[Backup]:
+        """All backups of the same data on this node, including this one."""
+        return [it for it in all_backups() if it.root == self.root]
+
+
+def all_backups() -> list[Backup]:
+    return [Backup(file.parent.name) for file in sorted(SETTINGS.glob("*/backup.settings"))]

@@ -1,0 +1,110 @@
+"""The work of a job. It has a process of its own, so that the job records any end."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+
+from .. import units
+from ..files import locked, read_text
+from . import restore
+from .catalog import Catalog, UnusableError, find_target, refresh_catalog
+from .checksums import checksum_line
+from .phases import need_whole, phase
+from .settings import VOLATILE, Backup
+from .source import Source
+from .system import EXPECTED, BackupError, exists, now, record, remove
+
+
+def expire(source: Source, *, makes_room: bool, time: int = 0) -> None:
+    """Before a backup, this frees a full repository."""
+    # `keep` may be longer by now.
+    backup = Backup(source.backup.name)
+    # A new `keep` may be meant for another repository, which `configure` has not accepted yet.
+    if checksum_line(backup.settings_file) not in read_text(backup.state / "checksums"):
+        return
+    # Another node may be restoring one of the backups.
+    if exists(backup.state / "surplus") or phase(backup) == "staging":
+        return
+    catalog = Catalog.of(backup)
+    fates = backup.retention.fates(catalog.entries, time)
+    if makes_room and "expired" not in fates and not exists(backup.state / "expiring"):
+        return
+    backup.step("removing expired backups")
+    record(backup.state / "expiring", now())
+    type(source)(backup).expire(catalog, fates, makes_room=makes_room)
+    (backup.state / "expiring").unlink()
+    if "expired" in fates:
+        refresh_catalog(backup)
+
+
+def back_up(source: Source, kind: str = "", time: str = "0") -> str:
+    backup = source.backup
+    backup.need_mount()
+    need_whole(backup)
+    refresh_catalog(backup)
+    # If that fails, the new backup is still needed.
+    with suppress(*EXPECTED):
+        expire(source, makes_room=True, time=int(time))
+    # Two backups of the same data would disturb each other's dump or hold. pgBackRest 2.45 refuses the second one.
+    backup.step("waiting for another backup")
+    with locked(VOLATILE / f"{backup.volume}:lock"):
+        backup.need_mount()
+        source.back_up(is_full=kind == "full")
+    refresh_catalog(backup)
+    expire(source, makes_room=False)
+    if not (last := Catalog.of(backup).last):
+        raise BackupError("the repository does not list the new backup")
+    source.need_sound(last)
+    return f"backup {last.label} is complete"
+
+
+def verify(source: Source) -> str:
+    backup, target = source.backup, find_target(source.backup, "latest")
+    try:
+        verdict = source.verify(backup.scratch / "verify", target)
+    except UnusableError as error:
+        with suppress(*EXPECTED):
+            record_damage(source, target.catalog, error)
+        raise
+    refresh_catalog(backup)
+    record(backup.state / "tested", now())
+    if not target.candidates[0].is_live():
+        record(backup.state / "verified", now())
+    return verdict
+
+
+def record_damage(source: Source, tested: Catalog, error: UnusableError) -> None:
+    """The repository records it, so that no node expires the good backups."""
+    backup = source.backup
+    if "no space left on device" in (read_text(backup.log) + error.server_log).lower():
+        return
+    # If the list has changed, another node may have removed or repacked what the test has missed.
+    if tested.entries == refresh_catalog(backup).entries:
+        source.mark_failed(error.entry)
+        refresh_catalog(backup)
+
+
+def remove_copy(backup: Backup) -> None:
+    units.stop(backup.copy_unit("beside"))
+    remove(backup.scratch / "beside")
+
+
+def run_task(source: Source, task: str, *arguments: str) -> object:
+    """Returns the result for the user, if there is one."""
+    backup = source.backup
+    backup.make_scratch()
+    if task == "backup":
+        return back_up(source, *arguments)
+    if task == "verify":
+        return verify(source)
+    if task in ("beside", "clean"):
+        remove_copy(backup)
+    if task == "beside":
+        return source.restore_beside(
+            backup.scratch / "beside", find_target(backup, arguments[0]), "".join(arguments[1:])
+        )
+    if task == "stage":
+        restore.stage(source, *arguments)
+    if task == "finish":
+        restore.finish(source)
+    return None

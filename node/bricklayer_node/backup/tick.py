@@ -1,0 +1,81 @@
+"""Runs every minute on each node, and starts the task that is due.
+
+The repository shows whether a backup is due. So one that a failover has interrupted is repeated, and no other.
+"""
+
+from __future__ import annotations
+
+from contextlib import ExitStack
+
+from ..files import age_of, locked, read_text
+from .catalog import Catalog, refresh_catalog
+from .jobs import attempt
+from .phases import copy_phase, is_whole
+from .source import Activity, Source
+from .system import BackupError, now, record
+
+RETRY_SECONDS = 600
+FULL_BACKUP = ("backup", "full")
+
+
+def due_task(source: Source, catalog: Catalog, activity: Activity) -> tuple[str, ...]:
+    backup, last, delay = source.backup, catalog.last, source.backup.number("delay")
+    if source.is_upgraded(catalog, activity):
+        return FULL_BACKUP
+    # New, empty machines must not bury the backups of the lost ones.
+    if catalog.source not in ("", activity.id) or not source.can_back_up(activity):
+        return ()
+    if not last:
+        return () if source.is_taken() else FULL_BACKUP
+    if source.has_rival(last, activity):
+        reason = "a restored copy of the database writes to the repository; end its backup, then make one here"
+        record(backup.state / "failed-backup", now(), reason)
+        return ()
+    if last.timeline != activity.timeline or activity.has_gap:
+        return FULL_BACKUP
+    if last.began < backup.schedule.last_time(now() - delay):
+        return () if source.is_taken() else ("backup",)
+    if backup.verification and not delay and not last.is_damaged():
+        tested = int(read_text(backup.state / "tested") or read_text(backup.state / "verified") or 0)
+        if catalog.good or tested < backup.verification.last_time(now()):
+            return ("verify",)
+    return ()
+
+
+def has_just_failed(source: Source, task: str) -> bool:
+    failure = read_text(source.backup.state / f"failed-{task}")
+    return bool(failure) and now() - int(failure.partition("\t")[0]) < RETRY_SECONDS
+
+
+def run_due_task(source: Source) -> None:
+    backup = source.backup
+    backup.step("reading the repository")
+    source.tidy()
+    # The node that has stopped the service can have crashed.
+    if backup.is_mounted():
+        source.release_service(backup)
+    copy_phase(backup)
+    catalog = Catalog.of(backup)
+    if not source.is_catalog_enough(catalog):
+        catalog = refresh_catalog(backup)
+    if not backup.is_mounted() or not is_whole(backup):
+        return
+    # A restore is about to stop the service itself.
+    if backup.values["stop"] and age_of(backup.staging) < RETRY_SECONDS:
+        return
+    activity = source.activity() if catalog.is_ready else None
+    task = due_task(source, catalog, activity) if activity else ()
+    if task and not has_just_failed(source, task[0]):
+        has_succeeded, said = attempt(source, *task)
+        if not has_succeeded:
+            raise BackupError(said)
+
+
+def tick(source: Source) -> None:
+    source.keep_archiving()
+    with ExitStack() as stack:
+        try:
+            stack.enter_context(locked(source.backup.run / "lock", waits=False))
+        except BlockingIOError:
+            return
+        run_due_task(source)

@@ -1,0 +1,1 @@
+"""Talks to the bricks of GlusterFS, and reads what they store."""

@@ -1,0 +1,34 @@
+"""Reads the report that each lockstep daemon publishes as a node attribute. `publish.sh` writes it."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+# The oldest daemon has only so many fields.
+LEAST_FIELDS = 10
+
+
+class DaemonReport(NamedTuple):
+    run: str
+    echo: str
+    epoch: str
+    # `both`, `none`, or `NODE@ID`
+    current: str
+    since: str
+    brick: str
+    step: str
+    sealed: str
+    unclean: str
+    asks: str
+    detached: str = "false"
+    inherited: str = "false"
+    doubts: str = "false"
+    rejects: str = "-"
+    behind: str = "false"
+    indexed: str = "false"
+
+    @classmethod
+    def parse(cls, value: str) -> DaemonReport | None:
+        """A newer daemon may add fields at the end."""
+        fields = value.split(",")
+        return cls(*fields[: len(cls._fields)]) if len(fields) >= LEAST_FIELDS else None

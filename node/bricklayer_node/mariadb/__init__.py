@@ -1,0 +1,1 @@
+"""The backups of MariaDB: streams of mariadb-backup, and binary logs, in a repository of restic."""

@@ -1,0 +1,1 @@
+"""Checks the NFS server of a service (docs/nfs.md)."""

@@ -1,0 +1,1 @@
+"""Reports the incidents of the cluster (docs/notify.md)."""

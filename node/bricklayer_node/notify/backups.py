@@ -1,0 +1,72 @@
+"""The findings in the output of `backup NAME query`. `../backup/README.md` has its lines."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from ..commands import one_line
+from .findings import EXPECTED_SECONDS, RECOVERY_SECONDS, SLOW_SECONDS, Finding, Site, fine
+
+LONGEST_ARCHIVE_LAG = 180
+
+
+class BackupReport:
+    def __init__(self, name: str, text: str, site: Site) -> None:
+        self.name, self.site = name, site
+        self.rows = {kind: fields for kind, *fields in (line.split("\t") for line in text.splitlines())}
+
+    def findings(self, period: int) -> Iterator[Finding]:
+        yield from self.jobs(period)
+        yield self.repository()
+        if "active" in self.rows:
+            yield self.archive()
+            yield from self.damage()
+
+    def time(self, kind: str, field: int = 0) -> int:
+        return int(self.rows[kind][field]) if kind in self.rows else 0
+
+    def failure(self, task: str) -> str:
+        return one_line(self.rows.get(f"failed-{task}", ["", ""])[1])
+
+    def hint(self, verb: str) -> str:
+        return f"after a repair, run {self.site.command(f'backup {verb} {self.name}')}"
+
+    def jobs(self, period: int) -> Iterator[Finding]:
+        key, last, is_mounted = f"backup {self.name}", self.time("backup", 2), "mounted" in self.rows
+        reason = self.failure("repository") if is_mounted else ""
+        if self.time("failed-backup") >= last:
+            reason = reason or self.failure("backup")
+        if is_mounted and 0 < (last or self.time("since")) < self.time("now") - 2 * period:
+            reason = reason or "it is overdue"
+        if reason:
+            yield Finding(key, f"{key} fails on {self.site.node}: {reason}; {self.hint('run')}", delay=RECOVERY_SECONDS)
+        elif "active" in self.rows and last:
+            yield fine(key, f"{key} works")
+
+    def repository(self) -> Finding:
+        """A standby has a key of its own, so that its problem hides none of the active node."""
+        name, node = self.name, self.site.node
+        if reason := self.failure("repository"):
+            text = f"{node} cannot use the repository of backup {name}: {reason}"
+            return Finding(f"repository {name} {node}", text, delay=SLOW_SECONDS, causes=[f"backup {name}"])
+        return fine(f"repository {name} {node}", f"{node} can use the repository of backup {name}")
+
+    def archive(self) -> Finding:
+        key, (lag, gap) = f"the archive of backup {self.name}", self.rows["active"][2:4]
+        if lag != "-" and int(lag) > LONGEST_ARCHIVE_LAG:
+            causes = [f"backup {self.name}"] if self.failure("repository") else []
+            return Finding(
+                key, f"{key} is stuck: new changes cannot be restored", delay=RECOVERY_SECONDS, causes=causes
+            )
+        # The node starts a full backup itself.
+        if gap == "yes":
+            return Finding(key, f"{key} has a gap; {self.hint('run')}", delay=EXPECTED_SECONDS)
+        return fine(key, f"{key} is complete")
+
+    def damage(self) -> Iterator[Finding]:
+        """Only one node has the record of a failed verification, so its absence proves nothing."""
+        key = f"damage {self.name}"
+        if reason := self.failure("verify") or ("good" in self.rows and "it has found damage"):
+            yield Finding(key, f"backup {self.name} may be unusable: {reason}; {self.hint('verify')}")
+        elif self.time("now") - self.time("verified") < EXPECTED_SECONDS:
+            yield fine(key, f"backup {self.name} has passed its verification")

@@ -1,0 +1,50 @@
+"""`notify run` works until the cluster is calm. `notify test` sends a message to each channel."""
+
+from __future__ import annotations
+
+import json
+import time
+from pathlib import Path
+
+from ..files import age_of
+from .channels import Channel
+from .delivery import send_all
+from .findings import Site
+from .ledger import Ledger, Message
+from .rounds import Round
+from .system import SETTINGS
+
+ALERT_FILE = Path("/run/crm/bricklayer-alert")
+ROUND_SECONDS = 5
+AFTER_ALERT_SECONDS = 20
+# The next run starts with the program that `apply` has installed meanwhile.
+LONGEST_RUN = 600
+
+
+def read_site() -> Site:
+    spec = SETTINGS / "spec"
+    return Site(**json.loads((SETTINGS / "site").read_bytes()), spec=spec.read_text().strip() if spec.exists() else "")
+
+
+def read_channels() -> list[Channel]:
+    return [Channel(file) for file in sorted(SETTINGS.glob("*.json"))]
+
+
+def run() -> None:
+    deadline = time.monotonic() + LONGEST_RUN
+    while time.monotonic() < deadline:
+        if not Round(read_site(), read_channels()).run() and age_of(ALERT_FILE) > AFTER_ALERT_SECONDS:
+            return
+        time.sleep(ROUND_SECONDS)
+
+
+def test() -> None:
+    site = read_site()
+    body = f"{site.node} can reach you. There is nothing to do.\n"
+    message = Message.unlisted(f"{site.cluster}: test from {site.node}", body)
+    for channel, (_, reason) in send_all(dict.fromkeys(read_channels(), message), Ledger()).items():
+        print(channel.name, reason or "-", sep="\t")
+
+
+def main(command: str) -> None:
+    {"run": run, "test": test}[command]()

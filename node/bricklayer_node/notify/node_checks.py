@@ -1,0 +1,181 @@
+"""The findings that only this node can have. They follow from its files, so they also cover what the spec omits."""
+
+from __future__ import annotations
+
+import os
+import time
+from collections.abc import Container, Iterator
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
+
+from ..commands import PROGRAMS, run
+from ..files import read_json, read_pairs
+from ..mounts import mounts
+from ..pacemaker import Cluster
+from .backups import BackupReport
+from .findings import RECOVERY_SECONDS, SLOW_SECONDS, Finding, Site, fine
+from .system import in_children
+
+CHECK_SECONDS = 15
+GLUSTERD = Path("/var/lib/glusterd")
+NEARLY_FULL_PERCENT = 90
+FULL_PERCENT = 99
+EXPIRY_WARNING_DAYS = (90, 14)
+
+
+def read_event(file: Path) -> tuple[bool, str]:
+    """Returns whether it is from the last day, and its text."""
+    with suppress(FileNotFoundError, ValueError):
+        seconds, text = file.read_text(errors="replace").strip().split(" ", 1)
+        return time.time() - int(seconds) < 86400, text
+    return False, ""
+
+
+def own_bricks() -> Iterator[tuple[str, Path, Path]]:
+    """The volume, the directory and the PID file of each brick that should run here."""
+    for file in sorted(GLUSTERD.glob("vols/*/bricks/*")):
+        brick, volume = read_pairs(file), file.parents[1]
+        is_own = brick.get("uuid") == read_pairs(GLUSTERD / "glusterd.info")["UUID"]
+        if is_own and read_pairs(volume / "info")["status"] == "1":
+            name = brick["hostname"] + brick["path"].replace("/", "-")
+            yield volume.name, Path(brick["path"]), Path(f"/run/gluster/vols/{volume.name}/{name}.pid")
+
+
+def brick_runs(pid_file: Path) -> bool:
+    with suppress(OSError, ValueError):
+        return Path(f"/proc/{int(pid_file.read_text())}/comm").read_text() == "glusterfsd\n"
+    return False
+
+
+def used_percent(path: Path) -> float:
+    room = os.statvfs(path)
+    return 100 - 100 * min(room.f_bavail / room.f_blocks, room.f_favail / room.f_files if room.f_files else 1)
+
+
+class NodeChecks:
+    def __init__(self, site: Site, cluster: Cluster | None, announced: Container[str]) -> None:
+        self.site, self.cluster, self.announced = site, cluster, announced
+
+    def run(self) -> list[Finding]:
+        checks = [self.disks, self.sectors, self.images, self.bricks, self.comparisons]
+        checks += [self.backups, self.certificates, self.answers]
+        findings = []
+        for name, (rows, error) in in_children({it.__name__: partial(list, it()) for it in checks}, 20).items():
+            key, node = f"check {name} {self.site.node}", self.site.node
+            if error:
+                findings.append(Finding(key, f"{node} cannot check its {name}: {error}", delay=SLOW_SECONDS))
+            else:
+                findings += [fine(key, f"{node} can check its {name}"), *(Finding(*row) for row in rows)]
+        return findings
+
+    def room(self, path: Path, name: str, hint: str, limits: tuple[int, ...]) -> Iterator[Finding]:
+        used = used_percent(path)
+        for limit in limits:
+            key = f"{name} above {limit}"
+            if used > limit:
+                yield Finding(key, f"{name} is {int(used)}% full; {hint}")
+            # A disk that hovers around its limit must not send one message after the other.
+            elif key in self.announced and used > limit - (100 - limit) / 5:
+                yield Finding(key, f"{name} is still nearly full")
+            else:
+                yield fine(key, f"{name} is less than {limit}% full")
+
+    def disks(self) -> Iterator[Finding]:
+        paths = [path for _, path, _ in own_bricks() if path.exists()] + [Path("/var/lib"), Path("/var/log")]
+        roots = {path: next(filter(os.path.ismount, [path, *path.parents])) for path in map(Path.resolve, paths)}
+        for mount in sorted(set(roots.values())):
+            name = f"the file system {mount} on {self.site.node}"
+            # An image has reserved all that it needs.
+            can_grow = any(not (path / ".bricklayer-image").exists() for path in roots if roots[path] == mount)
+            limits = (NEARLY_FULL_PERCENT, FULL_PERCENT) if can_grow else (FULL_PERCENT,)
+            yield from self.room(mount, name, f"grow it, or find large files with `du -hxd 3 {mount}` there", limits)
+            if os.statvfs(mount).f_flag & os.ST_RDONLY:
+                yield Finding(name, f"{name} is read-only; look for disk errors with `dmesg` there")
+            else:
+                yield fine(name, f"{name} is writable")
+
+    def sectors(self) -> Iterator[Finding]:
+        """`lockstep/program/disk.sh` writes these files."""
+        node, status = self.site.node, self.site.command("status")
+        for folder in sorted(Path("/var/lib/bricklayer/lockstep").glob("*")):
+            volume, (is_recent, error) = folder.name, read_event(folder / "disk")
+            disks, _, what = error.partition(" ")
+            if error and (is_recent or any(Path(f"/run/bricklayer/lockstep-{volume}/defects").glob("*"))):
+                hint = f"check it with `dmesg` there, and run {status}"
+                yield Finding(f"disk {volume} {node}", f"disk {disks} on {node} {what}; {hint}", delay=10)
+            else:
+                yield fine(f"disk {volume} {node}", f"the disk of volume {volume} on {node} has no new errors")
+            is_recent, place = read_event(folder / "loss")
+            if is_recent:
+                text = f"volume {volume} may have lost data: {place} can be outdated; run {status}"
+                yield Finding(f"loss {volume} {node}", text, delay=10)
+            else:
+                yield fine(f"loss {volume} {node}", f"volume {volume} has lost no further data")
+
+    def images(self) -> Iterator[Finding]:
+        hint = f"raise its `size` in the spec, and run {self.site.command('apply')}"
+        paths = {Path(it.source): Path(it.path) for it in reversed(mounts())}
+        for device, path in sorted(it for it in paths.items() if it[0].parent == Path("/dev/bricklayer")):
+            with suppress(OSError):
+                name = f"the image on volume {device.name}"
+                yield from self.room(path, name, hint, (NEARLY_FULL_PERCENT, FULL_PERCENT))
+
+    def bricks(self) -> Iterator[Finding]:
+        if not (cluster := self.cluster):
+            return
+        causes = [f"node {name}" for name in cluster.nodes]
+        for volume, path, pid_file in own_bricks():
+            key = f"replicas {volume}"
+            if Path("/var/lib/bricklayer/lockstep", volume, "record").exists():
+                continue
+            if not brick_runs(pid_file):
+                text = f"volume {volume} lacks its brick on {self.site.node}; run {self.site.command('apply')}"
+                yield Finding(key, text, causes=[f"node {self.site.node}"], can_be_planned=True)
+                continue
+            with os.scandir(path / ".glusterfs/indices/xattrop") as entries:
+                is_healed = all(it.name.startswith("xattrop-") for it in entries)
+            if not is_healed and not cluster.drained:
+                text = f"a replica of volume {volume} is stale; run {self.site.command(f'volume heal {volume}')}"
+                yield Finding(key, text, delay=SLOW_SECONDS, causes=causes, can_be_planned=True)
+            elif is_healed and cluster.online == set(cluster.nodes):
+                yield fine(key, f"all bricks of volume {volume} are up to date")
+
+    def comparisons(self) -> Iterator[Finding]:
+        for file in sorted(Path("/var/lib/bricklayer/verify").glob("*/result")):
+            volume, different = file.parent.name, read_json(file).get("different")
+            if different:
+                repair = self.site.command(f"volume verify {volume} --repair")
+                yield Finding(f"contents {volume}", f"the replicas of volume {volume} differ; run {repair}")
+            elif different == 0:
+                yield fine(f"contents {volume}", f"the replicas of volume {volume} are equal")
+
+    def backups(self) -> Iterator[Finding]:
+        for file in sorted(Path("/etc/bricklayer/backups").glob("*/backup.settings")):
+            report = run(PROGRAMS / "backup", file.parent.name, "query", seconds=CHECK_SECONDS)
+            yield from BackupReport(file.parent.name, report, self.site).findings(int(read_pairs(file)["period"]))
+
+    def certificates(self) -> Iterator[Finding]:
+        """`tls/scripts/README.md` has the records."""
+        program = PROGRAMS / "certificates"
+        listing = run(program, "query", seconds=CHECK_SECONDS) if program.exists() else ""
+        rows = [line.split("\t") for line in listing.splitlines()]
+        ends = {f"the certificate for {it[1]} on {self.site.node}": int(it[3]) for it in rows if it[0] == "certificate"}
+        if authorities := [int(it[3]) for it in rows if it[0] == "authority"]:
+            ends["the certificate authority"] = min(authorities)
+        for name, end in ends.items():
+            day = time.strftime("%F", time.gmtime(end))
+            for days in EXPIRY_WARNING_DAYS:
+                if end - time.time() < days * 86400:
+                    yield Finding(f"{name} {days}", f"{name} expires on {day}; run {self.site.command('apply')}")
+                else:
+                    yield fine(f"{name} {days}", f"{name} is valid until {day}")
+
+    def answers(self) -> Iterator[Finding]:
+        """Pacemaker shows a service as started even if the supervisor has given up on it."""
+        if not (cluster := self.cluster):
+            return
+        for name, members in cluster.services.items():
+            notes = (Path(f"/run/bricklayer/checks/{it.get('id')}.overdue") for it in members)
+            if cluster.owner(name) == self.site.node and any(map(Path.exists, notes)):
+                yield Finding(f"service {name}", f"service {name} fails its check", delay=RECOVERY_SECONDS)

@@ -1,0 +1,117 @@
+"""Reads the state of Pacemaker."""
+
+from __future__ import annotations
+
+import calendar
+import re
+import time
+from contextlib import suppress
+from xml.etree import ElementTree
+from xml.etree.ElementTree import Element
+
+from .commands import run, try_run
+from .lockstep import DaemonReport
+
+ANSWER_SECONDS = 15
+
+
+def has(element: Element, flag: str) -> bool:
+    return element.get(flag) == "true"
+
+
+def time_of(element: Element) -> float:
+    """When a fencing has ended, or an operation has failed."""
+    with suppress(ValueError):
+        text = element.get("completed", "") or element.get("last-rc-change", "")
+        return calendar.timegm(time.strptime(text[:19], "%Y-%m-%d %H:%M:%S"))
+    return 0
+
+
+def is_fence_device(resource: Element) -> bool:
+    return resource.get("resource_agent", "").startswith("stonith:")
+
+
+def is_disabled(resource: Element) -> bool:
+    return resource.get("target_role", "").lower() == "stopped"
+
+
+class Cluster:
+    def __init__(self, state: str) -> None:
+        self.state = ElementTree.fromstring(state)
+        # Only a service that is down needs them.
+        self.constraints: Element | None = None
+        self.nodes = {it.attrib["name"]: it for it in self.state.findall("nodes/node")}
+        self.online = {name for name, it in self.nodes.items() if has(it, "online") and not has(it, "unclean")}
+        self.drained = {name for name, it in self.nodes.items() if has(it, "standby")}
+        self.has_dc = self.state.find("summary/current_dc[@present='true']") is not None
+        self.has_quorum = self.state.find("summary/current_dc[@with_quorum='true']") is not None
+        resources = self.state.findall("resources/group") + self.state.findall("resources/resource")
+        self.devices = [it for it in resources if is_fence_device(it)]
+        self.services = {it.attrib["id"]: list(it.iter("resource")) for it in resources if not is_fence_device(it)}
+
+    def resource(self, name: str) -> Element | None:
+        return next((it for it in self.state.iter("resource") if it.get("id") == name), None)
+
+    def owner(self, service: str) -> str | None:
+        """Pacemaker shows a service as started on a lost node until that node is fenced."""
+        members = self.services[service]
+        if all(it.get("role") == "Started" and not has(it, "failed") for it in members):
+            return next((on.get("name") for it in members for on in it if on.get("name") in self.online), None)
+        return None
+
+    def is_stopped_on_purpose(self, service: str) -> bool:
+        """Also true if that is unknown."""
+        if self.constraints is None:
+            if not (text := try_run("cibadmin", "--query", "--scope=constraints", seconds=ANSWER_SECONDS)):
+                return True
+            self.constraints = ElementTree.fromstring(text)
+        needs = [(it.get("then"), it.get("first")) for it in self.constraints.iter("rsc_order")]
+        joined = (it for it in self.constraints.iter("rsc_colocation") if not it.get("score", "").startswith("-"))
+        needs += [(it.get("rsc"), it.get("with-rsc")) for it in joined]
+        needed = [service]
+        for name in needed:
+            needed.extend(other for own, other in needs if own == name and other and other not in needed)
+        # Pacemaker also stops managing a resource that it could not stop.
+        is_frozen = any(not has(it, "managed") and not has(it, "failed") for it in self.services[service])
+        stops_all = self.state.find("summary/cluster_options[@stop-all-resources='true']") is not None
+        return is_frozen or stops_all or any(is_disabled(it) for name in needed for it in self.services.get(name, []))
+
+    def failures(self, members: list[Element]) -> list[Element]:
+        """Oldest first. A probe also fails on a node that has no need for the program."""
+        ids = {it.get("id") for it in members}
+        keyed = ((it, it.get("op_key", "").rsplit("_", 2)) for it in self.state.findall("failures/failure"))
+        return sorted((it for it, key in keyed if key[0] in ids and key[1:] != ["monitor", "0"]), key=time_of)
+
+    def fail_count(self, members: list[Element]) -> float:
+        ids = {it.get("id") for it in members}
+        return sum(float(it.get("fail-count", 0)) for it in self.state.iter("resource_history") if it.get("id") in ids)
+
+    def fencings(self, node: str) -> list[Element]:
+        """Those that have ended, oldest first."""
+        ended = (it for it in self.state.iter("fence_event") if it.get("status") in ("success", "failed"))
+        own = (it for it in ended if it.get("target") == node and it.get("action") != "on")
+        return sorted(own, key=lambda it: (time_of(it), it.get("status") == "success"))
+
+    def lockstep_reports(self) -> dict[str, dict[str, DaemonReport]]:
+        """By volume and node."""
+        reports: dict[str, dict[str, DaemonReport]] = {}
+        for node in self.state.findall("node_attributes/node"):
+            for attribute in node:
+                kind, _, volume = attribute.get("name", "").partition("-")
+                report = DaemonReport.parse(attribute.get("value", ""))
+                if kind == "lockstep" and report and node.get("name") in self.online:
+                    reports.setdefault(volume, {})[node.attrib["name"]] = report
+        return reports
+
+
+def observe_cluster() -> Cluster | None:
+    """`None` if Pacemaker does not answer."""
+    with suppress(OSError, ElementTree.ParseError):
+        return Cluster(run("crm_mon", "--inactive", "--output-as=xml", seconds=ANSWER_SECONDS))
+    return None
+
+
+def read_attribute(name: str) -> dict[str, str]:
+    """The value on each node that has one. The query fails until a node has set it."""
+    listing = try_run("attrd_updater", "--query", "--all", "--name", name, seconds=ANSWER_SECONDS)
+    return dict(re.findall(r'host="([^"]+)" value="([^"]+)"', listing or ""))

@@ -1,0 +1,1 @@
+"""The backups of PostgreSQL, with pgBackRest."""

@@ -1,0 +1,1 @@
+"""Restarts programs that hang, and protects daemons from the OOM killer."""

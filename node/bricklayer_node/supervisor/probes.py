@@ -1,0 +1,117 @@
+"""Asks a program whether it works. The daemon runs this in a child, so that no answer can delay it."""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import socket
+import subprocess
+from contextlib import suppress
+from pathlib import Path
+from typing import NamedTuple, NoReturn
+from urllib.parse import urlsplit
+
+from ..commands import one_line
+
+CHECKS_FILE = Path("/etc/bricklayer/checks.json")
+NOTES = Path("/run/bricklayer/checks")
+ANSWER_SECONDS = 10
+NO_ANSWER = f"no answer within {ANSWER_SECONDS} s"
+
+
+class Check(NamedTuple):
+    """One entry of the file that `checks/settings.rs` writes."""
+
+    resource: str
+    node: str
+    unit: str | None
+    kind: str
+    arguments: list[str]
+    start_seconds: int
+    fail_seconds: int
+    recovers: bool
+
+    def note(self, name: str) -> Path:
+        return NOTES / f"{self.resource}.{name}"
+
+
+class ProbeError(Exception):
+    pass
+
+
+def read_checks() -> dict[str, Check]:
+    """A damaged file must not end the supervision of databases. `status` reports it, and `apply` replaces it."""
+    with suppress(OSError, ValueError, TypeError, KeyError):
+        return {entry["resource"]: Check(**entry) for entry in json.loads(CHECKS_FILE.read_bytes())}
+    return {}
+
+
+def probe_tcp(host: str, port: str) -> None:
+    """The kernel also accepts connections for a program that hangs, but does not close them."""
+    with socket.create_connection((host, int(port))) as connection, suppress(OSError):
+        connection.shutdown(socket.SHUT_WR)
+        connection.recv(1024)
+
+
+def probe_http(address: str) -> None:
+    # The daemon itself would keep these large modules in memory.
+    import http.client
+    import ssl
+
+    url = urlsplit(address)
+    connection = http.client.HTTPConnection(url.netloc)
+    if url.scheme == "https":
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        connection = http.client.HTTPSConnection(url.netloc, context=context)
+    try:
+        connection.request(
+            "GET", (url.path or "/") + (url.query and "?" + url.query), headers={"User-Agent": "bricklayer"}
+        )
+        response = connection.getresponse()
+    except http.client.HTTPException as error:
+        raise ProbeError(f"no valid HTTP: {error}") from None
+    if response.status >= 400:
+        raise ProbeError(f"HTTP {response.status} {response.reason}")
+
+
+def probe_command(*command: str) -> None:
+    # A pipe would also wait for the children that the command leaves.
+    with open(os.memfd_create("output"), errors="replace") as output:
+        child = subprocess.Popen(
+            command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True
+        )
+        try:
+            status = child.wait()
+        except ProbeError:
+            os.killpg(child.pid, signal.SIGKILL)
+            raise
+        if status:
+            output.seek(0)
+            raise ProbeError(f"{command[0]} has exited with {status}: {output.read(4096)}".rstrip(": "))
+
+
+def give_up(*_: object) -> NoReturn:
+    raise ProbeError(NO_ANSWER)
+
+
+def probe(resource: str) -> None:
+    """Prints `passed`, or `failed` or `overdue` with the reason. The daemon decides when a check is overdue."""
+    check = read_checks()[resource]
+    signal.signal(signal.SIGALRM, give_up)
+    signal.alarm(ANSWER_SECONDS)
+    try:
+        if check.kind == "tcp":
+            probe_tcp(*check.arguments)
+        elif check.kind == "http":
+            probe_http(*check.arguments)
+        else:
+            probe_command(*check.arguments)
+    except (ProbeError, OSError, ValueError) as error:
+        is_overdue = False
+        with suppress(FileNotFoundError):
+            is_overdue = check.note("overdue").read_text() == json.dumps(check)
+        print("overdue" if is_overdue else "failed", one_line(error), sep="\t")
+    else:
+        print("passed\t-")

@@ -1,0 +1,1 @@
+"""Compares and repairs the replicas of a volume (docs/verify.md)."""

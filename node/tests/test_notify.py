@@ -1,0 +1,210 @@
+"""Tests the decisions of the notifier with recorded states of Pacemaker, and its deliveries on loopback."""
+
+import itertools
+import json
+import socket
+import tempfile
+import threading
+import time
+import unittest
+from http.server import BaseHTTPRequestHandler, HTTPServer
+from pathlib import Path
+from unittest.mock import patch
+from xml.etree import ElementTree
+
+from bricklayer_node.notify.backups import BackupReport
+from bricklayer_node.notify.channels import Channel
+from bricklayer_node.notify.cluster_checks import check_cluster, find_events
+from bricklayer_node.notify.findings import Finding, Site, fine
+from bricklayer_node.notify.incidents import Review, Work
+from bricklayer_node.notify.ledger import KEPT_MESSAGES, Ledger, Message
+from bricklayer_node.notify.system import in_children
+from bricklayer_node.pacemaker import Cluster, time_of
+
+SITE = Site("db", "node02", "db.yaml")
+LOST, BACK = Finding("node a", "a is lost", can_be_planned=True), fine("node a", "a is back")
+ALONE = Finding("replicas v", "v is alone", causes=["node a"], can_be_planned=True)
+FULL, ROOM = Finding("disk", "disk is full"), fine("disk", "disk has room")
+
+
+def titles(*phases, work=Work.NONE, head_starts=(0, 90)):
+    """What two nodes announce. A phase has its seconds, and then its findings."""
+    ledger, timers, sent = Ledger(), {it: {} for it in head_starts}, []
+    rounds = (findings for seconds, *findings in phases for _ in range(seconds // 5))
+    for (index, findings), head_start in itertools.product(enumerate(rounds), head_starts):
+        if news := Review(ledger, findings, work, timers[head_start], 5 * index).announce(head_start):
+            sent.append(news.title(SITE).removeprefix("db: "))
+    return sent
+
+
+class Incidents(unittest.TestCase):
+    def test_an_incident_includes_its_consequences_and_ends_after_them(self):
+        phases = [(9000, LOST, ALONE), (600, BACK, ALONE)]
+        self.assertEqual(titles(*phases), ["a is lost"])
+        self.assertEqual(titles(*phases, (600, BACK)), ["a is lost", "all clear: a is back"])
+
+    def test_a_consequence_that_outlasts_its_cause_is_reported(self):
+        self.assertEqual(titles((60, LOST, ALONE), (2000, BACK, ALONE))[1:], ["v is alone", "resolved: a is back"])
+
+    def test_a_second_problem_has_its_own_messages(self):
+        sent = titles((300, LOST), (300, LOST, FULL), (300, LOST, ROOM))
+        self.assertEqual(sent, ["a is lost", "disk is full", "resolved: disk has room"])
+
+    def test_a_message_waits_for_another_problem_but_not_for_more_evidence_of_its_own(self):
+        self.assertEqual(titles((60, FULL, LOST._replace(delay=300))), [])
+        self.assertEqual(titles((60, FULL, FULL._replace(delay=300))), ["disk is full"])
+
+    def test_only_evidence_ends_a_problem(self):
+        self.assertEqual(titles((300, FULL), (100_000,)), ["disk is full"])
+        self.assertEqual(titles((300, FULL), (300, FULL, ROOM)), ["disk is full"])
+
+    def test_a_problem_that_comes_and_goes_neither_repeats_nor_hides_another(self):
+        self.assertEqual(titles((60, FULL), *[(20, ROOM), (20, FULL)] * 50), ["disk is full"])
+        other = FULL._replace(key="other")
+        self.assertEqual(titles(*[(20, LOST, FULL), (20, LOST, other)] * 50), ["a is lost"])
+
+    def test_planned_work_hides_only_what_it_can_cause_and_not_for_ever(self):
+        self.assertEqual(titles((900, LOST, ALONE, FULL), work=Work.CHANGE), ["disk is full"])
+        self.assertEqual(titles((2000, LOST), work=Work.CHANGE), ["a is lost"])
+
+    def test_after_planned_work_a_resync_stays_quiet_but_a_missing_node_does_not(self):
+        for problem, is_reported in ((ALONE, False), (LOST, True)):
+            since = {}
+            Review(Ledger(), [problem], Work.CHANGE, since, 0)
+            self.assertEqual(bool(Review(Ledger(), [problem], Work.NONE, since, 600).announce(0)), is_reported)
+
+    def test_the_second_node_reports_if_the_first_does_not(self):
+        self.assertEqual(titles((300, FULL), head_starts=[90]), ["disk is full"])
+
+
+class Ledgers(unittest.TestCase):
+    def test_an_old_copy_brings_back_neither_a_problem_nor_a_message(self):
+        ledger, copies = Ledger(), []
+        for _ in range(2 * KEPT_MESSAGES):
+            ledger.note("disk", "full")
+            message = ledger.post("full", "text", True, ["mail"])
+            copies.append(json.dumps(ledger.copy()))
+            ledger.note("disk", "")
+            ledger.mark_delivered(message, "mail")
+        for copy in [*copies, "[]", "null", '{"formatVersion": 1, "problems": 3}']:
+            ledger.merge(json.loads(copy))
+        self.assertEqual((ledger.announced(), ledger.waiting("mail"), len(ledger.messages)), ({}, [], KEPT_MESSAGES))
+
+
+def recorded(name, constraints="<constraints/>"):
+    text = Path("tests/samples", name).read_text()
+    cluster = Cluster(text.partition("# stdout\n")[2].partition("# stderr")[0])
+    cluster.constraints = ElementTree.fromstring(constraints)
+    return cluster
+
+
+def problems(findings):
+    return [it.headline() for it in findings if not it.is_fine]
+
+
+class Checks(unittest.TestCase):
+    def test_recorded_states_of_pacemaker(self):
+        for name, expected in {
+            "76-service-started/crm_mon.txt": [],
+            "77-service-stopped/crm_mon.txt": [],
+            "80-standby/crm_mon.txt": [],
+            "81-maintenance/crm_mon.txt": [],
+            "73-no-dc-yet/crm_mon.txt": ["node02 has no quorum"],
+            "84-resource-cannot-start/crm_mon.txt": ["service service01 is down"],
+            "85-node-lost/node02.crm_mon-later.txt": ["service service01 is down", "node01 is lost"],
+            "86-fenced/node02.crm_mon.txt": ["node01 is offline"],
+        }.items():
+            with self.subTest(name):
+                self.assertEqual(problems(check_cluster(recorded(name), SITE, 2e9)), expected)
+
+    def test_an_event_is_found_once(self):
+        arguments = (recorded("86-fenced/node02.crm_mon.txt"), {}, {"service01": "node01"}, 0)
+        expected = ["node01 was fenced", "service service01 has moved from node01 to node02"]
+        self.assertEqual([problems(find_events(*arguments)) for _ in range(2)], [expected, []])
+
+    def test_a_service_that_needs_a_disabled_one_is_not_down(self):
+        cluster = recorded("77-service-stopped/crm_mon.txt", '<c><rsc_order first="service01" then="web"/></c>')
+        members = recorded("84-resource-cannot-start/crm_mon.txt").services["service01"]
+        cluster.services.update(web=members, other=members)
+        self.assertEqual(problems(check_cluster(cluster, SITE, 2e9)), ["service other is down"])
+
+    def test_a_service_that_has_failed_twice_gets_no_early_all_clear(self):
+        cluster = recorded("76-service-started/crm_mon.txt")
+        failed = recorded("84-resource-cannot-start/crm_mon.txt").state
+        cluster.state.extend([failed.find("failures"), failed.find("node_history")])
+        last = time_of(failed.find("failures")[-1])
+        keys = [[it.key for it in check_cluster(cluster, SITE, last + age)] for age in (600, 2000)]
+        self.assertEqual(["failure service01" in it for it in keys], [False, True])
+
+    def test_backups(self):
+        healthy = "now 1000|backup one full 900|mounted|active id 1 0 no|"
+        for line, expected in {
+            "failed-backup 899 old": [],
+            "failed-backup 901 new": ["backup b fails on node02"],
+            "active id 1 181 no": ["the archive of backup b is stuck"],
+            "active id 1 0 yes": ["the archive of backup b has a gap"],
+            "now 1101": ["backup b fails on node02"],
+            "good one": ["backup b may be unusable"],
+        }.items():
+            report = (healthy + line).replace(" ", "\t").replace("|", "\n")
+            self.assertEqual(problems(BackupReport("b", report, SITE).findings(100)), expected, line)
+
+
+class Receiver(BaseHTTPRequestHandler):
+    def do_POST(self):
+        self.server.requests.append((self.headers, self.rfile.read(int(self.headers["Content-Length"]))))
+        self.send_response_only(307 if self.path == "/moved" else 200)
+        self.send_header("Location", "/")
+        self.end_headers()
+
+
+class Deliveries(unittest.TestCase):
+    MESSAGE = Message.unlisted("Büro\r\nX-Email: =?utf-8?q?=0A?=", "<!channel> & " + "ä" * 3000)
+
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.folder, self.server = Path(folder.name), HTTPServer(("127.0.0.1", 0), Receiver)
+        self.server.requests = []
+        threading.Thread(target=self.server.serve_forever, args=[0.01]).start()
+        for cleanup in (folder.cleanup, self.server.server_close, self.server.shutdown):
+            self.addCleanup(cleanup)
+
+    def send(self, kind, url="http://HOST/", **settings):
+        (self.folder / "c.json").write_text(json.dumps({"kind": kind, "hasToken": False, "ca": None, **settings}))
+        (self.folder / "c.url").write_text(url.replace("HOST", f"127.0.0.1:{self.server.server_port}"))
+        return Channel(self.folder / "c.json").send(self.MESSAGE)
+
+    def test_text_stays_text(self):
+        self.assertEqual([self.send("ntfy", "http://a:b%40@HOST"), self.send("slack")], [(True, "")] * 2)
+        (headers, body), (_, document) = self.server.requests
+        self.assertEqual((headers["X-Title"], headers["X-Email"]), ("B?ro X-Email: = ?utf-8?q?=0A?=", None))
+        self.assertEqual(headers["Authorization"], "Basic YTpiQA==")
+        self.assertTrue(len(body) < 4096 and self.MESSAGE.body.startswith(body.decode()))
+        self.assertIn("&lt;!channel&gt; &amp; ", json.loads(document)["text"])
+
+    def test_no_failure_quotes_the_url_and_no_redirect_is_followed(self):
+        for url in ("hidden", "http://HOST/hidden\x01", "http://127.0.0.1:hidden/", "http://HOST/moved"):
+            is_done, reason = self.send("slack", url)
+            self.assertTrue(not is_done and reason and "hidden" not in reason, reason)
+        self.assertEqual(len(self.server.requests), 1)
+
+    def test_a_server_without_starttls_gets_no_password(self):
+        with socket.create_server(("127.0.0.1", 0)) as listener, patch("socket.getfqdn", lambda: "node.example.com"):
+            heard = []
+
+            def serve():
+                with listener.accept()[0] as client, client.makefile() as lines:
+                    client.sendall(b"220 relay\r\n250-relay\r\n250 AUTH PLAIN\r\n")
+                    heard.extend(lines)
+
+            server = threading.Thread(target=serve)
+            server.start()
+            mail = {"from": "a@example.com", "to": ["b@example.com"], "user": "a", "encryption": "starttls"}
+            result = self.send("mail", server="127.0.0.1", port=listener.getsockname()[1], **mail)
+            server.join()
+        self.assertEqual((result, len(heard)), ((False, "STARTTLS extension not supported by server."), 1))
+
+    def test_a_task_that_hangs_or_fails_leaves_the_others_alone(self):
+        with patch("bricklayer_node.notify.system.VOLATILE", self.folder):
+            outcomes = in_children({"a": lambda: time.sleep(600), "b": lambda: 1 / 0, "c": lambda: 7}, 3)
+        self.assertEqual(list(outcomes.values()), [(None, "no answer within 3 s"), (None, "division by zero"), (7, "")])

@@ -1,0 +1,297 @@
+"""Tests the comparison and the saving of versions on plain directories."""
+
+import errno
+import os
+import subprocess
+import tempfile
+import time
+import tracemalloc
+import unittest
+from contextlib import nullcontext
+from pathlib import Path
+from typing import Any, Callable
+from unittest.mock import patch
+
+from bricklayer_node.files import read_json
+from bricklayer_node.verify.bricks import Brick
+from bricklayer_node.verify.comparison import Comparison
+from bricklayer_node.verify.job import Job
+from bricklayer_node.verify.pace import BLOCK, Pace
+from bricklayer_node.verify.repair import outdated, remove_names, repairable, save_versions
+from bricklayer_node.verify.tree import Names, NoVerdict, Tree, printable
+
+
+class PlainTree(Tree):
+    def identify(self, path: Names, status: os.stat_result) -> int:
+        try:
+            return int(os.getxattr(self.locate(path), "user.id", follow_symlinks=False))
+        except OSError:
+            return 0
+
+
+class Replicas(unittest.TestCase):
+    def setUp(self) -> None:
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.root = Path(folder.name).resolve()
+        self.a, self.b, self.c = self.all = [self.root / name for name in "abc"]
+        self.trees = [PlainTree(it.name, str(it)) for it in self.all]
+        self.last_id = 0
+        self.write("directory/equal")
+
+    def write(self, name: str, data: bytes = b"data") -> None:
+        self.last_id += 1
+        for path in (replica / name for replica in self.all):
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_bytes(data)
+            os.setxattr(path, "user.id", b"%d" % self.last_id)
+
+    def compare(self, contents: bool = True, meanwhile: Callable[[], object] = lambda: None) -> dict[str, str]:
+        self.comparison = Comparison(self.trees, contents, Pace(1 << 50, lambda: None))
+        with patch.object(Pace, "pause", lambda *_: meanwhile()):
+            self.comparison.run(lambda: None)
+        return {printable(it.path): it.kind for it in self.comparison.differences}
+
+    def damage(self, sectors: dict[Path, list[int]], code: int = errno.EIO) -> list[int]:
+        """Makes a read end before a bad sector, and fail at it. Returns the offsets of the reads that fail."""
+        pread, failed = os.pread, []
+
+        def read(file: int, length: int, offset: int) -> bytes:
+            bad = sectors.get(Path(os.readlink(f"/proc/self/fd/{file}")), [])
+            if offset in bad:
+                failed.append(offset)
+                raise OSError(code, os.strerror(code))
+            return pread(file, min([length, *(it - offset for it in bad if it > offset)]), offset)
+
+        patcher = patch("os.pread", read)
+        patcher.start()
+        self.addCleanup(patcher.stop)
+        return failed
+
+    def run_job(self, source: str = "") -> dict[str, Any]:
+        """Compares, or repairs from `source`. Returns the job's state and result, and the replicas that it blames."""
+        bricks = [Brick(tree.host, tree.host, tree.root, True, "") for tree in self.trees]
+        folder, blamed = self.root / "job", {}
+        with patch.multiple(
+            "bricklayer_node.verify.job",
+            read_sets=lambda _: [bricks],
+            mounted=lambda brick, *_: nullcontext(self.trees[bricks.index(brick)]),
+            require_settled=lambda *_: None,
+            is_settled=lambda *_: True,
+            stored_folder=lambda _: folder,
+            volatile_folder=lambda _: folder,
+            blame=lambda _, found, at: blamed.update({printable(it.path): outdated(it, at) for it in found}),
+        ):
+            with patch.object(Pace, "pause"), patch("bricklayer_node.verify.job.run"), patch("builtins.print"):
+                Job("v", ["full", str(1 << 50), *([str(self.root / "saved"), source] if source else [])]).run()
+        return {**read_json(folder / "result"), **read_json(folder / "job"), "blamed": blamed}
+
+    def test_each_kind_of_difference_is_found(self) -> None:
+        kinds = ["missing", "type", "id", "mode", "attributes", "size", "contents"]
+        for name in kinds:
+            self.write(name, bytes(BLOCK + 1))
+        (self.a / "missing").unlink()
+        (self.b / "type").unlink()
+        os.mkfifo(self.b / "type")
+        os.setxattr(self.b / "id", "user.id", b"99")
+        (self.b / "mode").chmod(0o700)
+        os.setxattr(self.c / "attributes", "user.colour", b"red")
+        (self.c / "size").write_bytes(b"")
+        (self.c / "contents").write_bytes(bytes(BLOCK) + b"x")
+        os.link(self.b / "directory/equal", self.b / "extraLink")
+        for replica in self.all:
+            (replica / "target").symlink_to(replica)
+        expected = {f"/{kind}": kind for kind in [*kinds, "extraLink", "target"]}
+        self.assertEqual(self.compare(), expected)
+        del expected["/contents"]
+        self.assertEqual(self.compare(contents=False), expected)
+
+    def test_an_arbiter_has_names_but_no_data(self) -> None:
+        self.trees[2].has_data = False
+        (self.c / "directory/equal").write_bytes(b"")
+        (self.c / "more").touch()
+        self.assertEqual(self.compare(), {"/more": "missing"})
+
+    def test_only_the_hidden_directories_at_the_root_are_ignored(self) -> None:
+        for name in (".glusterfs-anonymous-inode-1", ".glusterfs", "directory/.glusterfs"):
+            (self.a / name).mkdir()
+            os.link(self.a / "directory/equal", self.a / name / "link")
+        self.assertEqual(self.compare(), {"/directory/.glusterfs": "missing"})
+
+    def test_a_change_on_its_way_is_no_difference_and_hides_none(self) -> None:
+        (self.a / "directory/equal").write_bytes(b"date")
+        (self.a / "directory").rename(self.a / "new")
+        late = [self.b, self.c]
+        found = self.compare(meanwhile=lambda: late and (late[0] / "directory").rename(late.pop(0) / "new"))
+        self.assertEqual(found, {"/new/equal": "contents"})
+
+    def test_a_file_that_keeps_changing_is_counted_as_busy(self) -> None:
+        def change() -> None:
+            (self.a / "directory/equal").write_bytes(os.urandom(4))
+
+        change()
+        self.assertEqual((self.compare(meanwhile=change), self.comparison.busy), ({}, 1))
+        os.link(self.a / "directory/equal", self.a / "old")
+        self.assertEqual(self.compare(meanwhile=change), {"/old": "extraLink"})
+
+    def test_a_brick_that_does_not_answer_gives_no_verdict(self) -> None:
+        self.damage({self.b / "directory/equal": [0]}, errno.ENOTCONN)
+        with self.assertRaisesRegex(NoVerdict, "/equal"):
+            self.compare()
+
+    def test_a_read_error_names_the_node(self) -> None:
+        expected = [{"path": "/directory/equal", "kind": "unreadable", "nodes": [["b"], ["a", "c"]]}]
+        for code in (errno.EIO, errno.ENODATA, errno.EREMOTEIO, errno.EILSEQ, errno.ETIMEDOUT):
+            self.damage({self.b / "directory/equal": [0]}, code)
+            result = self.run_job()
+            self.assertEqual((result["differences"], result["different"], result["unreadable"]), (expected, 1, ["b"]))
+
+    def test_all_bad_sectors_are_read_and_are_reported_after_they_were_rewritten(self) -> None:
+        self.write("image", b"x" * (4 * BLOCK))
+        bad = [4096, BLOCK // 2, 3 * BLOCK + 512]
+        sectors = {self.b / "image": bad}
+        failed = self.damage(sectors)
+        self.assertEqual(self.compare(meanwhile=sectors.clear), {})
+        self.assertEqual((failed, self.comparison.unreadable, self.comparison.busy), (bad, {"b"}, 0))
+        self.assertEqual(self.comparison.pace.bytes, 4 * BLOCK + 4)
+
+    def test_a_rewritten_sector_hides_no_difference(self) -> None:
+        self.write("image", b"x" * (3 * BLOCK))
+        (self.b / "image").write_bytes(b"x" * BLOCK + b"y" * (2 * BLOCK))
+        sectors = {self.b / "image": [0, 2 * BLOCK]}
+        failed = self.damage(sectors)
+        self.assertEqual((self.compare(meanwhile=sectors.clear), failed), ({"/image": "contents"}, [0, 2 * BLOCK]))
+
+    def test_a_busy_file_does_not_hide_a_bad_sector(self) -> None:
+        self.damage({self.b / "directory/equal": [0]})
+        times = iter(range(9))
+        found = self.compare(meanwhile=lambda: os.utime(self.b / "directory/equal", (0, next(times))))
+        self.assertEqual(found, {"/directory/equal": "unreadable"})
+
+    def test_a_repair_blames_the_unreadable_replicas_and_saves_the_others(self) -> None:
+        self.damage({self.b / "directory/equal": [2], self.c / "directory/equal": [0]})
+        job = self.run_job("a")
+        self.assertEqual((job["blamed"], job["unreadable"]), ({"/directory/equal": [1, 2]}, ["b", "c"]))
+        saved = Path(job["saved"])
+        self.assertEqual(list(saved.rglob("equal")), [saved / "set1/a/directory/equal"])
+        job = self.run_job("b")
+        self.assertEqual((job["blamed"], job["skipped"]), ({}, {"path": "/directory/equal", "readers": ["a"]}))
+
+    def test_a_read_error_does_not_let_the_source_overrule_a_majority(self) -> None:
+        self.write("image", b"x" * (2 * BLOCK))
+        (self.a / "image").write_bytes(b"y" * (2 * BLOCK))
+        self.damage({self.b / "image": [0]})
+        self.assertEqual([self.run_job(source)["blamed"] for source in "ac"], [{}, {"/image": [1]}])
+
+    def test_a_source_with_a_read_error_overwrites_nothing_whatever_the_difference(self) -> None:
+        self.write("size")
+        self.write("directory/id")
+        self.write("fine")
+        for name in ("size", "fine", "directory/more"):
+            (self.b / name).write_bytes(b"longer")
+        os.setxattr(self.b / "directory/id", "user.id", b"99")
+        self.damage({self.a / "size": [2], self.a / "directory/id": [2]})
+        job = self.run_job("a")
+        self.assertEqual((job["blamed"], job["skipped"]["readers"]), ({"/fine": [1]}, ["b", "c"]))
+
+    def test_the_only_version_of_a_file_stays_if_it_cannot_be_saved(self) -> None:
+        (self.b / "only").mkdir()
+        (self.b / "only/file").write_bytes(b"data")
+        self.damage({self.b / "only/file": [2]})
+        job = self.run_job("a")
+        self.assertEqual((job["blamed"], job["skipped"]), ({}, {"path": "/only/file", "readers": []}))
+
+    def test_only_ranges_that_no_replica_has_written_are_skipped(self) -> None:
+        def write_at(replica: Path, offset: int) -> None:
+            with (replica / "image").open("r+b") as file:
+                file.seek(offset)
+                file.write(b"xx")
+
+        self.write("image", b"")
+        for replica in self.all:
+            os.truncate(replica / "image", 64 * BLOCK + 5)
+            with (replica / "image").open("r+b") as file:
+                os.posix_fallocate(file.fileno(), 0, 16 * BLOCK)
+            write_at(replica, 9 * BLOCK - 1)
+        with patch.object(Pace, "spend") as spend:
+            self.assertEqual((self.compare(), self.comparison.pace.bytes), ({}, 2 * BLOCK + 4))
+        self.assertLess(sum(call.args[0] for call in spend.call_args_list), 3 * BLOCK)
+        with patch("os.lseek", side_effect=OSError(errno.EINVAL, "no SEEK_DATA")):
+            self.assertEqual((self.compare(), self.comparison.pace.bytes), ({}, 64 * BLOCK + 9))
+        write_at(self.c, 64 * BLOCK + 1)
+        self.assertEqual(self.compare(), {"/image": "contents"})
+
+    def test_the_query_asks_for_a_full_comparison_after_a_takeover(self) -> None:
+        script = (Path(__file__).parents[2] / "src/features/verify/query-verify.sh").read_text()
+        for folder in ("/var/lib/bricklayer/", "/run/bricklayer/"):
+            script = script.replace(folder, f"{self.root}/")
+
+        def is_unverified(name: str, text: str) -> bool:
+            (self.root / name).parent.mkdir(parents=True, exist_ok=True)
+            (self.root / name).write_text(text)
+            return "unverified\tv\t-\n" in subprocess.check_output(["sh", "-c", script], text=True)
+
+        for word, expected in (("", False), ("0", False), ("100", True)):
+            self.assertEqual(is_unverified("lockstep/v/watched", word.ljust(512)), expected)
+        for text, expected in (("{", True), ('{"began": 99}\n', True), ('{"began": 100}\n', False)):
+            self.assertEqual(is_unverified("verify/v/last-full", text), expected)
+
+    def test_every_version_is_saved_whatever_its_name(self) -> None:
+        odd = os.fsdecode(b"-a\n\xff\\ \xc3\xa9")
+        self.write(odd)
+        (self.b / odd).write_bytes(b"x" + bytes(2 * BLOCK))
+        (self.b / "only/below").mkdir(parents=True, mode=0o710)
+        (self.b / "only/below/link").symlink_to("nowhere")
+        self.assertEqual(self.compare(), {"/-a\\x0a\\xff\\x5c é": "size", "/only": "missing"})
+        saved = self.root / "saved"
+        save_versions(self.comparison, saved, 0)
+        for replica in self.all:
+            self.assertEqual((saved / replica.name / odd).read_bytes(), (replica / odd).read_bytes())
+        self.assertEqual(os.readlink(saved / "b/only/below/link"), "nowhere")
+        self.assertEqual((saved / "b/only/below").stat().st_mode, (self.b / "only/below").stat().st_mode)
+        with patch("shutil.disk_usage") as usage, self.assertRaisesRegex(NoVerdict, "nearly full"):
+            usage.return_value.total, usage.return_value.free = 100, 9
+            save_versions(self.comparison, self.root / "full", 0)
+
+    def test_a_repair_removes_an_extra_link_of_the_source_and_never_overrules_a_majority(self) -> None:
+        os.link(self.a / "directory/equal", self.a / "old")
+        self.write("lost")
+        (self.a / "lost").unlink()
+        (self.b / "beside").touch()
+        self.compare()
+        differences = repairable(self.comparison.differences, 0)
+        self.assertEqual([it.path for it in differences], [(b"old",)])
+        remove_names(self.comparison, differences, 0)
+        self.assertEqual(self.compare(), {"/lost": "missing", "/beside": "missing"})
+        self.assertEqual(len(repairable(self.comparison.differences, 2)), 2)
+
+    def test_an_extra_link_stays_if_it_has_become_the_last_name(self) -> None:
+        os.link(self.a / "directory/equal", self.a / "old")
+        self.compare()
+        for replica in self.all:
+            (replica / "directory/equal").unlink()
+        remove_names(self.comparison, self.comparison.differences, 0)
+        self.assertTrue((self.a / "old").exists())
+
+    def test_a_directory_is_not_repaired_while_a_busy_name_in_it_differs(self) -> None:
+        (self.b / "directory/more").touch()
+        os.setxattr(self.b / "directory/equal", "user.id", b"99")
+        times = iter(range(9))
+        found = self.compare(meanwhile=lambda: os.utime(self.b / "directory/equal", (0, next(times))))
+        self.assertEqual(found, {"/directory/more": "missing"})
+        self.assertEqual(repairable(self.comparison.differences, 0, self.comparison.unsettled), [])
+
+    def test_memory_does_not_grow_with_the_number_of_differences(self) -> None:
+        for number in range(1000):
+            (self.b / f"{number:0200}").touch()
+        tracemalloc.start()
+        self.addCleanup(tracemalloc.stop)
+        with patch("bricklayer_node.verify.comparison.MOST_DIFFERENCES", 10):
+            self.assertEqual((len(self.compare()), self.comparison.different), (10, 1000))
+        self.assertLess(tracemalloc.get_traced_memory()[1], 200_000)
+
+    def test_reading_is_throttled(self) -> None:
+        self.write("large", b"x" * (3 * BLOCK))
+        began = time.monotonic()
+        Comparison(self.trees, True, Pace(10 * BLOCK, lambda: None)).run(lambda: None)
+        self.assertGreater(time.monotonic() - began, 0.3)

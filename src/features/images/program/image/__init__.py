@@ -1,3 +1,0 @@
-"""bricklayer: creates, mounts and grows the image on a volume, and moves files in and out (docs/images.md)."""
-
-from __future__ import annotations

@@ -1,1 +1,0 @@
-../../../lockstep/program/worker/brick.py

@@ -1,1 +1,0 @@
-../../../lockstep/program/worker/volfile.py

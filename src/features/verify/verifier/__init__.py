@@ -1,1 +1,0 @@
-"""bricklayer: compares and repairs the replicas of a volume (docs/verify.md)."""

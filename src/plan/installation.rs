@@ -1,0 +1,96 @@
+//! Plans what a feature puts on a node: its files, the Python package, and the units that are always active.
+
+use super::files;
+use super::planner::Assessment;
+use crate::desired::{conditions, subjects};
+use crate::model::{
+    Condition, Difference, NodeName, Observed, Place, Sentence, Step, Subject, SubjectKind, UnknownReason, Verb,
+};
+use crate::observed::PlanContext;
+use crate::observed::systemd_units::Units;
+use crate::tools::node::installation::{Installation, OwnFile};
+use crate::tools::node::runtime::RuntimeState;
+use crate::tools::node::{self, runtime};
+use crate::tools::systemd::{self, Unit};
+use crate::tools::{gluster, pacemaker};
+
+/// Plans the Python package, and returns the condition that the node has it.
+pub(crate) fn ensure_runtime(cx: &PlanContext<'_>, name: &NodeName, found: &mut Assessment) -> Condition {
+    let installed = conditions::file_written(runtime::FOLDER, name);
+    match cx.query(name, &runtime::state()) {
+        Observed::Known(state) if *state == RuntimeState::Complete => found.met(installed.clone()),
+        Observed::Known(_) if !found.is_planned(&installed) => {
+            let (subject, summary) = (subjects::file(runtime::FOLDER, name), format!("write {}", runtime::FOLDER));
+            let (summary, place) = (Sentence::new(summary).on(name), Place::On(name.clone()));
+            // Both packages depend on Python.
+            let package = if cx.spec.has_manager() { pacemaker::DAEMON } else { gluster::PACKAGE };
+            let step = Step::run(&subject, Verb::Write, summary, place, runtime::install())
+                .because(Difference::file(runtime::FOLDER, false))
+                .requires(conditions::package_installed(name, package));
+            found.add_step(step.provides(installed.clone()));
+        }
+        Observed::Unknown(why) if why != UnknownReason::NotAsked => found.unknown(installed.clone(), &why),
+        _ => {}
+    }
+    installed
+}
+
+impl OwnFile {
+    pub(crate) fn assess(&self, cx: &PlanContext<'_>, name: &NodeName, found: &mut Assessment) {
+        let runtime = self.needs_runtime().then(|| ensure_runtime(cx, name, found));
+        let seen = cx.query(name, &node::text_of(self.path));
+        let step = files::compare((self.path, name), &seen, self.text, self.writer(), found);
+        found.steps.extend(step.map(|step| runtime.into_iter().fold(step, Step::requires)));
+    }
+}
+
+impl Installation {
+    pub(crate) fn assess_files(&self, cx: &PlanContext<'_>, name: &NodeName, found: &mut Assessment) {
+        self.files.iter().for_each(|file| file.assess(cx, name, found));
+    }
+
+    /// The conditions that the node has all files.
+    pub(crate) fn written(&self, name: &NodeName) -> impl Iterator<Item = Condition> {
+        self.files.iter().map(|file| conditions::file_written(file.path, name))
+    }
+
+    pub(crate) fn observe_triggers(&self, cx: &PlanContext<'_>, name: &NodeName) -> Units {
+        cx.query(name, &systemd::units(self.triggers.iter().map(|(unit, _)| *unit)))
+    }
+
+    pub(crate) fn is_off(&self, cx: &PlanContext<'_>, name: &NodeName) -> bool {
+        self.observe_triggers(cx, name)
+            .known()
+            .is_some_and(|units| units.values().any(|it| !it.active() || !it.enabled))
+    }
+
+    /// Plans the files, and starts the triggers once these are written and `ready` is met.
+    pub(crate) fn assess(&self, cx: &PlanContext<'_>, name: &NodeName, ready: &Condition, found: &mut Assessment) {
+        self.assess_files(cx, name, found);
+        let mut unit_files = self.files.iter().filter(|file| file.unit().is_some());
+        let has_new_files = unit_files.any(|file| found.is_planned(&conditions::file_written(file.path, name)));
+        let units = self.observe_triggers(cx, name);
+        let step = |&(unit, title): &(&str, &str)| {
+            let step = activate((unit, name), title, units.known()?.get(unit)?, has_new_files)?;
+            Some(self.written(name).fold(step.requires(ready.clone()), Step::requires))
+        };
+        found.steps.extend(self.triggers.iter().filter_map(step));
+    }
+}
+
+/// The step that starts and enables the unit `name`, if it needs one. That also makes systemd read all changed files.
+pub(crate) fn activate((name, node): (&str, &NodeName), title: &str, unit: &Unit, has_new_files: bool) -> Option<Step> {
+    let (action, why) = if !unit.active() {
+        let seen = if unit.loaded { unit.active_state.as_str() } else { "not installed" };
+        ("start", Difference::state(name, seen, "active"))
+    } else if !unit.enabled {
+        ("enable", Difference::state("at boot", "disabled", "enabled"))
+    } else if unit.needs_reload || has_new_files {
+        ("reload the units of", Difference::file(name, true))
+    } else {
+        return None;
+    };
+    let (subject, summary) =
+        (Subject::on(SubjectKind::Unit, name, node), Sentence::new(format!("{action} {title}")).on(node));
+    Some(Step::run(&subject, Verb::Start, summary, Place::On(node.clone()), systemd::enable_now(name)).because(why))
+}
