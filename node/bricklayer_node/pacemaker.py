@@ -36,10 +36,9 @@ def is_disabled(resource: Element) -> bool:
 
 
 class Cluster:
-    def __init__(self, state: str) -> None:
+    def __init__(self, state: str, constraints: str) -> None:
         self.state = ElementTree.fromstring(state)
-        # Only a service that is down needs them.
-        self.constraints: Element | None = None
+        self.constraints = ElementTree.fromstring(constraints)
         self.nodes = {it.attrib["name"]: it for it in self.state.findall("nodes/node")}
         self.online = {name for name, it in self.nodes.items() if has(it, "online") and not has(it, "unclean")}
         self.drained = {name for name, it in self.nodes.items() if has(it, "standby")}
@@ -60,11 +59,6 @@ class Cluster:
         return None
 
     def is_stopped_on_purpose(self, service: str) -> bool:
-        """Also true if that is unknown."""
-        if self.constraints is None:
-            if not (text := try_run("cibadmin", "--query", "--scope=constraints", seconds=ANSWER_SECONDS)):
-                return True
-            self.constraints = ElementTree.fromstring(text)
         needs = [(it.get("then"), it.get("first")) for it in self.constraints.iter("rsc_order")]
         joined = (it for it in self.constraints.iter("rsc_colocation") if not it.get("score", "").startswith("-"))
         needs += [(it.get("rsc"), it.get("with-rsc")) for it in joined]
@@ -104,10 +98,12 @@ class Cluster:
         return reports
 
 
-def observe_cluster() -> Cluster | None:
+def observe_cluster(seconds: float = ANSWER_SECONDS, *, with_constraints: bool = False) -> Cluster | None:
     """`None` if Pacemaker does not answer."""
     with suppress(OSError, ElementTree.ParseError):
-        return Cluster(run("crm_mon", "--inactive", "--output-as=xml", seconds=ANSWER_SECONDS))
+        state = run("crm_mon", "--inactive", "--output-as=xml", seconds=seconds)
+        query = ["cibadmin", "--query", "--scope=constraints"]
+        return Cluster(state, run(*query, seconds=seconds) if with_constraints else "<constraints/>")
     return None
 
 

@@ -10,7 +10,6 @@ import unittest
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 from unittest.mock import patch
-from xml.etree import ElementTree
 
 from bricklayer_node.notify.backups import BackupReport
 from bricklayer_node.notify.channels import Channel
@@ -93,9 +92,7 @@ class Ledgers(unittest.TestCase):
 
 def recorded(name, constraints="<constraints/>"):
     text = Path("tests/samples", name).read_text()
-    cluster = Cluster(text.partition("# stdout\n")[2].partition("# stderr")[0])
-    cluster.constraints = ElementTree.fromstring(constraints)
-    return cluster
+    return Cluster(text.partition("# stdout\n")[2].partition("# stderr")[0], constraints)
 
 
 def problems(findings):

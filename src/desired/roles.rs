@@ -13,7 +13,8 @@ pub(crate) struct SpecRoles {
     pub(crate) daemons: &'static [&'static dyn Daemons],
 }
 
-// Only one feature plays each role of these, so the layers call it directly. Its folder has the implementations.
+// These features have roles that no other feature plays, so the layers call them directly. Their folders in
+// `src/features/` implement the traits.
 pub(crate) struct Lockstep;
 pub(crate) struct Dependencies;
 pub(crate) struct VolumeAccess;

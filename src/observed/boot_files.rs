@@ -8,9 +8,10 @@ use std::collections::BTreeSet;
 use super::pacemaker::PacemakerState;
 use super::{PlanContext, systemd_units};
 use crate::desired::lockstep::{self, AGENT_FILE, SCRIPT_FILE, unit_file, unit_name};
+use crate::desired::resources::nfs::CHECK_FILE;
 use crate::desired::roles::Lockstep;
 use crate::desired::sections::mounts::MOUNT_MONITOR_FILE;
-use crate::desired::{Hosts, heal_gates, pacemaker_ids};
+use crate::desired::{Hosts, Resource, heal_gates, pacemaker_ids};
 use crate::model::NodeName;
 use crate::observed::roles::LockstepState;
 use crate::tools::corosync::join_unit;
@@ -31,9 +32,7 @@ pub(crate) fn missing<'a>(cx: &PlanContext<'a>) -> Vec<MissingFile<'a>> {
         let needed = of_units(cx, node).into_iter().chain(agents.iter().cloned());
         let missing = needed.filter(|(path, _)| exists(cx, node, path) == Some(false));
         all.extend(missing.map(|(name, effect)| MissingFile { node, name, effect }));
-        if lacks_runtime(cx, node) {
-            all.push(MissingFile { node, name: runtime::FOLDER.to_owned(), effect: "it could not resync a volume" });
-        }
+        all.extend(without_runtime(cx, node).map(|effect| MissingFile { node, name: runtime::FOLDER.into(), effect }));
         let names = unresolved_names(cx, node);
         if !names.is_empty() {
             let name = format!("the lines for {} in /etc/hosts", names.join(", "));
@@ -47,12 +46,19 @@ fn exists(cx: &PlanContext<'_>, node: &NodeName, path: &str) -> Option<bool> {
     cx.query(node, &node::text_of(path)).known().map(Option::is_some)
 }
 
-fn lacks_runtime(cx: &PlanContext<'_>, node: &NodeName) -> bool {
-    lockstep::volumes_on(cx.spec, node).next().is_some() && {
-        let (daemon, state) = (cx.query(node, &node::text_of(SCRIPT_FILE)), cx.query(node, &runtime::state()));
-        state.known() == Some(&RuntimeState::Unusable)
-            && daemon.known().and_then(Option::as_deref).is_some_and(runtime::is_used_by)
-    }
+/// What fails because the Python package is missing or damaged. Images have a check of their own.
+fn without_runtime(cx: &PlanContext<'_>, node: &NodeName) -> Option<&'static str> {
+    let has_lockstep = lockstep::volumes_on(cx.spec, node).next().is_some();
+    let has_nfs = cx.spec.services.values().flat_map(|it| &it.resources).any(|it| matches!(it, Resource::Nfs(_)));
+    let programs = [
+        has_lockstep.then_some((SCRIPT_FILE, "it could not resync a volume")),
+        has_nfs.then_some((CHECK_FILE, "its NFS server would not start")),
+    ];
+    programs.into_iter().flatten().find_map(|(path, effect)| {
+        let (program, state) = (cx.query(node, &node::text_of(path)), cx.query(node, &runtime::state()));
+        let needs_it = program.known()?.as_deref().is_some_and(runtime::is_used_by);
+        (needs_it && *state.known()? == RuntimeState::Unusable).then_some(effect)
+    })
 }
 
 /// The files of the units that `node` runs or starts at boot.

@@ -9,38 +9,45 @@ use crate::model::{
 use crate::observed::PlanContext;
 use crate::observed::systemd_units::Units;
 use crate::tools::node::installation::{Installation, OwnFile};
-use crate::tools::node::runtime::RuntimeState;
-use crate::tools::node::{self, runtime};
+use crate::tools::node::runtime::{self, RuntimeState};
 use crate::tools::systemd::{self, Unit};
 use crate::tools::{gluster, pacemaker};
 
-/// Plans the Python package, and returns the condition that the node has it.
-pub(crate) fn ensure_runtime(cx: &PlanContext<'_>, name: &NodeName, found: &mut Assessment) -> Condition {
-    let installed = conditions::file_written(runtime::FOLDER, name);
-    match cx.query(name, &runtime::state()) {
-        Observed::Known(state) if *state == RuntimeState::Complete => found.met(installed.clone()),
+/// Plans the Python package for the launcher at `path`, whose own step must be planned already.
+pub(crate) fn ensure_runtime(cx: &PlanContext<'_>, (path, name): (&str, &NodeName), found: &mut Assessment) {
+    let [installed, launcher] = [runtime::FOLDER, path].map(|path| conditions::file_written(path, name));
+    let state = cx.query(name, &runtime::state());
+    match &state {
+        Observed::Known(state) if **state == RuntimeState::Complete => return found.met(installed),
         Observed::Known(_) if !found.is_planned(&installed) => {
-            let (subject, summary) = (subjects::file(runtime::FOLDER, name), format!("write {}", runtime::FOLDER));
-            let (summary, place) = (Sentence::new(summary).on(name), Place::On(name.clone()));
-            // Both packages depend on Python.
-            let package = if cx.spec.has_manager() { pacemaker::DAEMON } else { gluster::PACKAGE };
-            let step = Step::run(&subject, Verb::Write, summary, place, runtime::install())
-                .because(Difference::file(runtime::FOLDER, false))
-                .requires(conditions::package_installed(name, package));
-            found.add_step(step.provides(installed.clone()));
+            found.add_step(install_runtime(cx, name).provides(installed.clone()));
         }
-        Observed::Unknown(why) if why != UnknownReason::NotAsked => found.unknown(installed.clone(), &why),
+        Observed::Unknown(why) if *why != UnknownReason::NotAsked => found.unknown(installed.clone(), why),
         _ => {}
     }
-    installed
+    found.delay(&installed, |step| step.provides.contains(&launcher) && !step.provides.contains(&installed));
+    // A launcher that is up to date works only after the repair.
+    if state.known() == Some(&RuntimeState::Unusable) && found.met.remove(&launcher) {
+        let repair = found.steps.iter_mut().filter(|step| step.provides.contains(&installed));
+        repair.for_each(|step| step.provides.push(launcher.clone()));
+    }
+}
+
+fn install_runtime(cx: &PlanContext<'_>, name: &NodeName) -> Step {
+    let summary = Sentence::new(format!("write {}", runtime::FOLDER)).on(name);
+    // Both packages depend on Python.
+    let package = if cx.spec.has_manager() { pacemaker::DAEMON } else { gluster::PACKAGE };
+    Step::run(&subjects::file(runtime::FOLDER, name), Verb::Write, summary, Place::On(name.clone()), runtime::install())
+        .because(Difference::file(runtime::FOLDER, false))
+        .requires(conditions::package_installed(name, package))
 }
 
 impl OwnFile {
     pub(crate) fn assess(&self, cx: &PlanContext<'_>, name: &NodeName, found: &mut Assessment) {
-        let runtime = self.needs_runtime().then(|| ensure_runtime(cx, name, found));
-        let seen = cx.query(name, &node::text_of(self.path));
-        let step = files::compare((self.path, name), &seen, self.text, self.writer(), found);
-        found.steps.extend(step.map(|step| runtime.into_iter().fold(step, Step::requires)));
+        files::ensure_text(cx, (self.path, name), self.text, self.writer(), found);
+        if self.needs_runtime() {
+            ensure_runtime(cx, (self.path, name), found);
+        }
     }
 }
 

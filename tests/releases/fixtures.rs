@@ -1,7 +1,7 @@
 //! Opens the specs, saved plans and state folders that each release wrote. `record` adds those of a new release.
 
 use std::fs;
-use std::os::unix::fs::DirBuilderExt;
+use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::process::Output;
 
@@ -231,6 +231,17 @@ fn a_saved_plan_with_a_blocked_step_runs_its_other_steps() {
         let report = fixture.json("apply --yes -o json --plan degraded.plan", "degraded.yaml");
         assert_eq!(report["verdict"], "blocked", "{report}");
         assert_has_team(&fixture.world("degraded"));
+    }
+}
+
+#[test]
+fn a_saved_plan_outlasts_new_programs_for_backups_images_and_exports() {
+    let fixtures: Vec<Fixture> = Fixture::all().filter(|it| it.path("backed-up.plan").exists()).collect();
+    assert!(!fixtures.is_empty());
+    for fixture in fixtures {
+        fs::set_permissions(fixture.path("password"), fs::Permissions::from_mode(0o600)).unwrap();
+        fixture.expect(0, "apply --yes --plan backed-up.plan", "backed-up.yaml");
+        assert_has_team(&fixture.world("backed-up"));
     }
 }
 

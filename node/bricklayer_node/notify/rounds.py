@@ -6,6 +6,7 @@ import json
 import time
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field
+from functools import partial
 from pathlib import Path
 
 from ..files import age_of, make_folder, read_json, replace_file
@@ -60,6 +61,13 @@ def planned_work() -> Work:
     return Work.CHANGE if age_of(Path("/run/bricklayer/lock")) < limit else Work.NONE
 
 
+def store_ledger(text: str) -> None:
+    # A writer that a slow disk has held up was killed, and has left its draft.
+    for draft in make_folder(STORED).glob(".ledger*"):
+        draft.unlink()
+    replace_file(STORED / "ledger", text)
+
+
 class Round:
     def __init__(self, site: Site, channels: list[Channel]) -> None:
         make_folder(VOLATILE)
@@ -67,7 +75,7 @@ class Round:
         self.is_drained = (MARKERS / "drained").exists()
         # A drained node does not watch the others, so its heartbeat would hide their loss.
         self.channels = [it for it in channels if not (it.is_heartbeat and self.is_drained)]
-        self.cluster = observe_cluster()
+        self.cluster = observe_cluster(with_constraints=True)
         self.ledger = Ledger()
         for folder in (STORED, VOLATILE):
             self.ledger.merge(read_json(folder / "ledger"))
@@ -112,7 +120,7 @@ class Round:
         replace_file(VOLATILE / "ledger", text)
         # A root disk that is full or stalled is a reason for a message, so it must not prevent one.
         if read_json(STORED / "ledger") != json.loads(text):
-            in_children({"ledger": lambda: replace_file(make_folder(STORED) / "ledger", text)}, 2)
+            in_children({"ledger": partial(store_ledger, text)}, 2)
 
     def review(self) -> Review:
         memory, work = self.memory, planned_work()

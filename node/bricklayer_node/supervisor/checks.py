@@ -10,8 +10,7 @@ from contextlib import suppress
 
 from ..commands import own_program, try_run
 from ..mounts import mounts
-from ..pacemaker import ANSWER_SECONDS
-from .cluster import started_resources
+from .cluster import ANSWER_SECONDS, started_resources
 from .probes import NO_ANSWER, NOTES, Check, read_checks
 from .storage_clock import StorageClock
 

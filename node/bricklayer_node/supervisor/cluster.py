@@ -6,21 +6,22 @@ import re
 import time
 
 from ..commands import try_run
-from ..pacemaker import ANSWER_SECONDS, has, observe_cluster
+from ..pacemaker import has, observe_cluster
 
+ANSWER_SECONDS = 10
 # The default timeout for the stop of a database.
 LONGEST_SHUTDOWN_DELAY = 120
 
 
 def is_managed(name: str) -> bool:
     """Whether Pacemaker would restart the resource. It does not in maintenance mode, or if the service is frozen."""
-    resource = cluster.resource(name) if (cluster := observe_cluster()) else None
+    resource = cluster.resource(name) if (cluster := observe_cluster(ANSWER_SECONDS)) else None
     return resource is not None and has(resource, "managed")
 
 
 def started_resources() -> dict[tuple[str, str], bool] | None:
     """Whether each started resource is managed, by its id and node. `None` if that is unknown."""
-    if not (cluster := observe_cluster()) or not (states := list(cluster.state.iter("resource"))):
+    if not (cluster := observe_cluster(ANSWER_SECONDS)) or not (states := list(cluster.state.iter("resource"))):
         return None
     started = [it for it in states if it.get("role") == "Started" and not has(it, "failed")]
     return {(it.get("id", ""), on.get("name", "")): has(it, "managed") for it in started for on in it}

@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::format::{SavedCommand, SavedDifference, SavedPlan, SavedStep, SavedWork};
 use crate::desired::resources::mount::IMAGE_PROGRAM;
 use crate::desired::{Resource, Spec};
-use crate::features::{installations, verify};
+use crate::features::{backups, installations, verify};
 use crate::model::Interval;
 
 /// The scripts whose input is part of bricklayer.
@@ -84,6 +84,8 @@ fn strip_installation(step: &mut SavedStep, spec: &Spec) -> bool {
         ("install-runtime" | "record-libc" | "make-logs", _) => false,
         ("systemctl", _) if step.id.starts_with("unit/bricklayer-supervisor.") => false,
         ("systemctl", _) if step.id.starts_with("unit/bricklayer-certificates.") => false,
+        // A node configures its backups again after each change of their program.
+        (backups::program::FILE, _) => command.args.get(1).is_none_or(|it| it != "configure"),
         // The single comparison after a takeover has the period 0.
         (verify::program::FILE, _) => command.args.get(2).is_none_or(|period| period != "0"),
         ("systemctl", Some(verb)) => !(verb == "daemon-reload" && step.id.starts_with("guard/")),

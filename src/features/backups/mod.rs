@@ -1,6 +1,6 @@
 //! The section `backups`: pgBackRest for PostgreSQL, and restic for MariaDB and files.
 //!
-//! One script on the nodes does the work, also while bricklayer does not run. The planner installs it, and requests
+//! One program on the nodes does the work, also while bricklayer does not run. The planner installs it, and requests
 //! start its jobs.
 
 mod lookups;

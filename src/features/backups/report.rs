@@ -1,4 +1,4 @@
-//! Parses what the script prints about a backup.
+//! Parses what the program prints about a backup.
 
 use jiff::{SignedDuration, Timestamp};
 

@@ -11,7 +11,6 @@ use crate::desired::resources::files::ProgramFiles;
 use crate::desired::resources::nfs::CHECK_FILE;
 use crate::desired::roles::SpecRules;
 use crate::desired::rules::services::{ServiceResource, all_resources};
-use crate::desired::subjects;
 use crate::desired::{Resource, Spec};
 use crate::model::Findings;
 use crate::observed::PlanContext;
@@ -44,8 +43,7 @@ impl Planner for NfsServers {
         let servers =
             all_resources(cx.spec).filter(|it| matches!(it.resource, Resource::Nfs(_)) && !it.service.is_omitted);
         for node in servers.flat_map(|it| cx.spec.eligible_nodes(it.service)) {
-            let installed = ensure_runtime(cx, node, found);
-            found.delay(&installed, |step| step.subject == subjects::file(CHECK_FILE, node));
+            ensure_runtime(cx, (CHECK_FILE, node), found);
         }
     }
 }

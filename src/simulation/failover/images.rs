@@ -85,6 +85,15 @@ fn a_brick_that_does_not_sync_and_a_missing_agent_are_reported_and_repaired() {
 }
 
 #[test]
+fn a_lost_python_package_is_reported_and_repaired() {
+    let cluster = Cluster::deployed(&with_image());
+    cluster.change_node("node02", |node| node.files.retain(|path, _| !path.contains("/bricklayer/python/")));
+    assert_shows(&cluster.status_text(), &["degraded", "cannot fail over to node02", "could not resync a volume"]);
+    cluster.converge();
+    assert_eq!(cluster.status().health, Health::Healthy);
+}
+
+#[test]
 fn an_image_is_not_healthy_between_an_io_error_and_its_check() {
     let cluster = Cluster::deployed(&with_image());
     assert_eq!(cluster.request(Request::Disable(node("db"))).verdict, Verdict::UpToDate);

@@ -74,7 +74,7 @@ impl Installation {
     }
 }
 
-/// The input of `owned.sh`. It omits the paths in a folder that it has.
+/// The input of `owned.sh`. It omits a path if it also lists the folder.
 pub(crate) fn owned(all: &[Installation]) -> String {
     let mut text = String::new();
     let mut paths = Vec::new();

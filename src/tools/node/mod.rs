@@ -23,7 +23,7 @@ pub(crate) const INSTALL_PACKAGES: Script = script!("install-packages", "install
 const RELEASE_HOLD: Script = script!("release-hold", "release-hold.sh");
 const RETIRE_BACKUPS: Script = script!("retire-backups", "retire-backups.sh");
 const RETIRE_NODE: Script =
-    script!("retire-node", "../gluster/end-bricks.sh", "owned.sh", "prune-runtimes.sh", "retire-node.sh");
+    script!("retire-node", "../gluster/end-bricks.sh", "owned.sh", "runtimes.sh", "retire-node.sh");
 
 /// How long the installation of packages may take.
 const INSTALL_DEADLINE: Duration = Duration::from_secs(900);

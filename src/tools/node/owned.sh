@@ -3,7 +3,7 @@ owned=$(cat)
 
 stop_owned() { printf '%s\n' "$owned" | sed -n 's/^unit //p' | xargs -r systemctl stop --; }
 
-# owned_files: prints those that exist, in the order of the list. The lease of the running command stays.
+# owned_files: prints the listed files that exist, in the same order. The lease of the running command stays.
 owned_files() {
   # shellcheck disable=SC2013 # patterns without spaces
   for path in $(printf '%s\n' "$owned" | sed -n 's/^path //p'); do

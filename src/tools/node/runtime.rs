@@ -6,10 +6,10 @@
 use super::succeeded;
 use crate::model::{Command, Output, Program, Query, Script, Stdin, script};
 
-const INSTALL: Script = script!("install-runtime", "prune-runtimes.sh", "install-runtime.sh");
-const QUERY: Script = script!("query-runtime", "query-runtime.sh");
+const INSTALL: Script = script!("install-runtime", "runtimes.sh", "install-runtime.sh");
+const QUERY: Script = script!("query-runtime", "runtimes.sh", "query-runtime.sh");
 
-/// It has the folders of all versions.
+/// The parent of the folders of all versions.
 pub const FOLDER: &str = "/usr/local/lib/bricklayer/python";
 
 /// The folder of this version, as a literal.

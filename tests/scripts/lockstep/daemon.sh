@@ -1,7 +1,6 @@
 # shellcheck shell=sh disable=SC2034,SC2153,SC2154
 # Starts the daemon on node a, and replaces its loop. GIVEN prepares the node, and ACTION is the choice of the rules.
 
-copy_worker() { mkdir -p -- "$volatile"; }
 record() { $restarted || store "$stored/record" "1 $1 $2 500"; }
 resyncing() { record 8 a@a1 && step=$1 healer=5000004; }
 unmounted() { : >"$cgroups/$group/cgroup.procs"; }

@@ -32,7 +32,7 @@ watch_clock() {
   stop_watcher
   timeout 5 systemd-run --quiet --collect --unit "bricklayer-clock-$volume" --working-directory "$volatile" \
     --description "Watch the clock for the checkpoints of volume $volume" \
-    python3 -E -S -m bricklayer_node.resync.clock watcher
+    --setenv "PYTHONPATH=$runtime" python3 -B -S -m bricklayer_node.resync.clock watcher
 }
 
 stop_watcher() { timeout 5 systemctl stop "bricklayer-clock-$volume.service" 2>/dev/null; }

@@ -130,7 +130,8 @@ run_protocol() {
   probed_at=0 probed_for='' announce_at=0 rewound=false has_lost_disk=false was_member=false old_fencing=''
   proposal=- peer_proposal=- confirmation=- syncer='' syncing_for=- propose_at=0 behind=false peer_behind=false
   brick_pids='' fencer='' calm=false doubts_ports=false checkpoints=false indexed=false was_failing=false
-  copy_worker && forget_healer && mkdir -p -- "$volatile/defects" || exit
+  hold_runtime
+  mkdir -p -- "$volatile/defects" && forget_healer || exit
   trap 'woken=true' USR1
   echo "$$" >"$volatile/pid"
   sync_stored

@@ -1,16 +1,15 @@
 # Runs slow work in the background, so that the daemon goes on reacting to faults. Only one job runs at a time.
 # shellcheck disable=SC2034,SC2154
 
-# copy_worker: a running daemon keeps its version of the Python package, also if a later `apply` removes that.
-copy_worker() {
-  mkdir -p -- "$volatile" && rm -rf -- "$volatile/bricklayer_node" && cp -a -t "$volatile" -- "$runtime/bricklayer_node"
-}
+# hold_runtime: an upgrade does not remove a version of the Python package that is in use. Without the package, the
+# daemon can still serve the mount.
+hold_runtime() { command exec 7<"$runtime" && flock --shared --nonblock 7; } 2>/dev/null
 
 # exec_worker MODULE ARGUMENT...: replaces the calling subshell.
 exec_worker() {
   module=$1
   shift
-  cd -- "$volatile" && exec python3 -E -S -X utf8 -m "bricklayer_node.resync.$module" "$@"
+  export PYTHONPATH="$runtime" && cd -- "$volatile" && exec python3 -B -S -X utf8 -m "bricklayer_node.resync.$module" "$@"
 }
 
 exec_tasks() { export BRICK_PIDS="$brick_pids" && exec_worker tasks "$volfile" "$own_host" "$@"; }

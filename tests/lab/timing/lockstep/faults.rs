@@ -17,7 +17,8 @@ rm -f /filler* && sync -f /etc && for unit in $(systemctl --failed --plain --no-
   systemctl reset-failed $unit; systemctl start --no-block $unit
 done";
 /// All nodes have the clock of this machine. So this only makes the watcher's timer tick, as a step of the clock does.
-const SET_CLOCK: &str = r#"cd /run/bricklayer/lockstep-data00 && python3 -c "
+const SET_CLOCK: &str = r#"cd /run/bricklayer/lockstep-data00 &&
+PYTHONPATH=$(sed -n s/^runtime=//p /usr/local/lib/bricklayer/lockstep) python3 -B -c "
 import ctypes
 from bricklayer_node.resync.programs import LIBC, borrow
 LIBC.timerfd_settime(borrow($(cat watcher), 0), 0, (ctypes.c_long * 4)(0, 0, 0, 1), None)""#;
