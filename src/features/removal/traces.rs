@@ -8,15 +8,15 @@ use crate::tools::{rows, succeeded};
 
 const QUERY_TRACES: Script = script!(
     "query-traces",
-    "../../tools/node/owned.sh",
     "../tls/scripts/files.sh",
+    "../../tools/node/owned.sh",
     "scripts/traces.sh",
     "scripts/query-traces.sh"
 );
 const REMOVE_TRACES: Script = script!(
     "remove-traces",
-    "../../tools/node/owned.sh",
     "../tls/scripts/files.sh",
+    "../../tools/node/owned.sh",
     "scripts/traces.sh",
     "scripts/remove-traces.sh"
 );

@@ -66,7 +66,7 @@ const SWITCH_TLS: Script = script!(
     "scripts/switch-tls.sh"
 );
 const REMOVE_TLS: Script =
-    script!("remove-tls", "../../tools/node/owned.sh", "scripts/files.sh", "scripts/remove-tls.sh");
+    script!("remove-tls", "scripts/files.sh", "../../tools/node/owned.sh", "scripts/remove-tls.sh");
 
 pub(crate) const FOLDER: &str = "/etc/bricklayer/tls";
 pub(super) const SWITCH_FILE: &str = "/run/bricklayer/tls-switch";

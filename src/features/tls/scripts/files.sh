@@ -2,7 +2,6 @@
 # shellcheck disable=SC2034 # the scripts use the variables
 tls_folder=/etc/bricklayer/tls
 secure_access=/var/lib/glusterd/secure-access
-tls_cache=/run/bricklayer-tls-records
 switch_file=/run/bricklayer/tls-switch
 
 # links: prints each path at which GlusterFS may look for a file, and bricklayer's file for it. The folder is chosen when

@@ -26,6 +26,8 @@ describe_files() {
   certificate mariadb '600 root:root'
 }
 
+tls_cache=/run/bricklayer-tls-records
+
 # The calls of openssl take longer than all other queries of a node, so their result is kept until a file changes.
 print_records() {
   [ -d "$tls_folder" ] || return 0
