@@ -93,7 +93,6 @@ fn in_a_partition_a_session_outlasts_fencing_that_hangs() {
     });
     assert_eq!(log.sessions(), 1, "the client has lost its session");
     lab.wait_until_booted("node02");
-    lab.unblock_hypervisor("node02");
     reconnect(&lab, &spec, "node01");
     assert_eq!(database_start_time(&lab), since);
     log.assert_no_rows_lost(&lab, VIP);

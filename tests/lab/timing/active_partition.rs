@@ -27,7 +27,6 @@ fn no_rows_are_lost_if_the_active_node_is_fenced_late_in_a_partition() {
     });
     log.assert_no_rows_lost(&lab, VIP);
     assert_waits_alone(&lab, "node01", "node02");
-    lab.unblock_hypervisor("node01");
     reconnect(&lab, &spec, "node02");
     log.assert_no_rows_lost(&lab, VIP);
     lab.keep_for_next_test();

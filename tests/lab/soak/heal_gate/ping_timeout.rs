@@ -35,7 +35,6 @@ fn a_ping_timeout_below_its_lower_bound_loses_acknowledged_rows() {
     let (lab, spec) = deploy_without_lockstep(&SLOW_FENCING);
     assert_eq!(rows_lost_in_partition(&lab), 0, "the computed ping-timeout is too short");
     lab.wait_until_booted("node01");
-    lab.unblock_hypervisor("node01");
     reconnect(&lab, &spec, "node02");
 
     // A spec cannot set this value: `validate` rejects it.
@@ -52,7 +51,6 @@ fn a_split_brain_is_contained_and_resolved_while_the_service_runs() {
     lab.block_hypervisor("node01");
     partition_under_load(&lab, "node02", |_| lab.wait_for_service_on("node02", SERVICE));
     lab.wait_until_booted("node01");
-    lab.unblock_hypervisor("node01");
     let since = database_start_time(&lab);
     lab.run(&["link", "node02", "up", "storage", "cluster"]).exits(0);
 

@@ -61,7 +61,6 @@ fn in_a_partition_a_service_does_not_fail_over_if_fencing_hangs_or_finishes_too_
     report(&format!("{:.1} s without service", log.longest_outage().duration.as_secs_f64()));
     log.assert_no_rows_lost(&lab, VIP);
     lab.wait_until_booted("node02");
-    lab.unblock_hypervisor("node02");
     reconnect(&lab, &spec, "node01");
     assert_eq!(database_start_time(&lab), since);
 
@@ -76,7 +75,6 @@ fn in_a_partition_a_service_does_not_fail_over_if_fencing_hangs_or_finishes_too_
     });
     lab.bricklayer(&["status", &spec]).exits(2).prints("may be stale, and node01 is not available");
     lab.wait_until_booted("node01");
-    lab.unblock_hypervisor("node01");
     reconnect(&lab, &spec, "node02");
     log.assert_no_rows_lost(&lab, VIP);
 }
