@@ -102,9 +102,14 @@ impl Lab {
         self.sh_unlogged(node, CAN_WRITE_TO_VOLUME).trim() == "0"
     }
 
-    /// Blocks the hypervisor for a node's fence agents, until it boots. All other connections stay.
+    /// Blocks the hypervisor for a node's fence agents, at most until it boots. All other connections stay.
     #[track_caller]
     pub fn block_hypervisor(&self, node: &str) {
         self.sh(node, &format!("nft '{DROP_HYPERVISOR_TRAFFIC}'"));
+    }
+
+    #[track_caller]
+    pub fn unblock_hypervisor(&self, node: &str) {
+        self.sh(node, "nft delete table ip lab");
     }
 }

@@ -20,6 +20,7 @@ fn a_session_outlasts_five_minutes_of_fencing_the_standby() {
     cluster.lab.block_hypervisor(active);
     Fault::PowerCut.cause(&cluster.lab, standby);
     sleep(Duration::from_secs(290));
+    cluster.lab.unblock_hypervisor(active);
     cluster.wait_for_record(active, active);
     cluster.assert_undisturbed(client);
 }
@@ -166,6 +167,7 @@ fn the_service_fails_over_if_fencing_succeeds_after_forty_seconds_and_the_node_s
     sleep(Duration::from_secs(40));
     assert_eq!(lab.owner(standby, SERVICE), None, "the service has started without fencing");
     lab.set_hypervisor_mode("only-off");
+    lab.unblock_hypervisor(standby);
     lab.wait_until_fenced(standby, active);
     lab.wait_for_service_on(standby, SERVICE);
     lab.bricklayer(&["status", &cluster.spec])

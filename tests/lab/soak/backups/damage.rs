@@ -41,6 +41,8 @@ fn assert_finds_damage(release: Release) {
     cluster.run("backup run nightly").exits(0);
     assert_eq!(cluster.listed("nightly")[0].0, good);
     cluster.run("backup verify nightly").exits(0);
+    // `status` reports the patched program as damaged.
+    cluster.run("apply --yes").exits(0);
     cluster.run("status").exits(0);
 }
 
