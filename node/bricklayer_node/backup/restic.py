@@ -81,6 +81,9 @@ class Restic:
             if self.start(*arguments, stdout=log, stderr=log, **streams).wait():
                 raise BackupError(f"{failure}: {self.error()}")
 
+    def create(self) -> None:
+        self.logged("the repository cannot be created", "init")
+
     def locking(self, failure: str, *arguments: Word) -> None:
         """With its working directory on the volume, restic is ended before that is unmounted."""
         self.logged(failure, *arguments, cwd=self.backup.root)

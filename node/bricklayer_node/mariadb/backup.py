@@ -49,7 +49,7 @@ class Mariadb(Database):
         return self.restic.config_text()
 
     def create_repository(self) -> None:
-        self.restic.logged("the repository cannot be created", "init")
+        self.restic.create()
 
     def list_repository(self) -> Listing | None:
         if (snapshots := self.restic.snapshots("mariadb,complete")) is None:

@@ -45,7 +45,7 @@ class Files(Source):
         return self.restic.config_text()
 
     def create_repository(self) -> None:
-        self.restic.logged("the repository cannot be created", "init")
+        self.restic.create()
 
     def list_repository(self) -> Listing | None:
         if (snapshots := self.restic.snapshots("complete")) is None:
