@@ -11,6 +11,7 @@ from backup_node import NOW, BackupTest, entry
 
 from bricklayer_node.backup import jobs, setup, tasks
 from bricklayer_node.backup.catalog import Catalog, Target, find_target
+from bricklayer_node.backup.cli import main
 from bricklayer_node.backup.files.extract import Extraction, make_tree
 from bricklayer_node.backup.phases import enter, phase, remove_staging
 from bricklayer_node.backup.restore import finish, swap, swap_back
@@ -243,3 +244,12 @@ class Postgresql(BackupTest):
         for pgbackrest, status in [(f": >{copy}", 0), ("exit 1", 1), (f"echo >{copy}", 200), ("kill -9 $$", 200)]:
             self.program("pgbackrest", pgbackrest)
             self.assertEqual(archive.fetch("nightly", file, copy), status, pgbackrest)
+
+    def test_a_further_backup_that_is_not_installed_fails_a_push_without_aborting_the_archiver(self):
+        self.node("database")
+        self.program("pgbackrest")
+        self.patch("os.chdir")
+        printed = self.patch("backup.cli.print", create=True)
+        self.assertEqual(main("nightly", "pgbackrest-push", "pg_wal/01", "other"), 1)
+        self.assertEqual(str(printed.call_args.args[0]), "backup other is not installed")
+        self.assertIn("archive-push pg_wal/01", self.calls())

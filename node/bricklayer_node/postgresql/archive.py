@@ -86,7 +86,8 @@ def push(backup: Backup, path: str, *further: str) -> None:
         try:
             couriers.append(Courier(Backup(name)))
         except BackupError as error:
-            missing.append(error)
+            # A `NotInstalledError` has exit status 127, which aborts the archiver of PostgreSQL.
+            missing.append(str(error))
     if missing or not all(exists(it.pushed / file) for it in couriers):
         options = {"has_peers": bool(further)}
         threads = [threading.Thread(target=it.deliver, args=[file], kwargs=options) for it in couriers]
@@ -95,7 +96,7 @@ def push(backup: Backup, path: str, *further: str) -> None:
         for thread in threads:
             thread.join()
         if missing or not all(it.has_succeeded for it in couriers):
-            raise missing[0] if missing else BackupError(f"bricklayer: {file} has not reached every repository")
+            raise BackupError(missing[0] if missing else f"bricklayer: {file} has not reached every repository")
     for courier in couriers:
         (courier.pushed / file).unlink(missing_ok=True)
 
