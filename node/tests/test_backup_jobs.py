@@ -1,5 +1,6 @@
 """Tests the decisions of a backup that real nodes reach only after days, or with a second cluster."""
 
+import signal
 import subprocess
 
 from backup_node import NOW, BackupTest, entry
@@ -50,6 +51,13 @@ class Ticks(BackupTest):
         self.listing.side_effect = lambda *_: subprocess.CompletedProcess([], 1, "", "unreachable\n")
         self.assertRaisesRegex(BackupError, "unreachable", tick, source)
         self.assertIn("restore\tstaged\tlatest\t1", self.query(source))
+
+    def test_a_failover_ends_the_archiver_of_mariadb_without_a_traceback(self):
+        source, handlers = self.node("mariadb"), []
+        self.addCleanup(signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, signal.default_int_handler))
+        source.archive_binlogs = lambda: handlers.append(signal.getsignal(signal.SIGINT)) or []
+        source.run_archiver()
+        self.assertEqual(handlers, [signal.SIG_DFL])
 
 
 class Retention(BackupTest):

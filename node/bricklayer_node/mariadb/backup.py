@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import resource
+import signal
 import subprocess
 from collections.abc import Callable, Sequence
 from contextlib import suppress
@@ -96,6 +97,8 @@ class Mariadb(Database):
             units.start_transient(unit, [PROGRAM, self.backup.name, "archiver"], *properties)
 
     def run_archiver(self) -> None:
+        # Its unit stops with this signal, for which Python would log a traceback.
+        signal.signal(signal.SIGINT, signal.SIG_DFL)
         spare = self.archive_binlogs() if Catalog.of(self.backup).is_ready and self.is_archiving() else []
         if len(spare) < MOST_SPARE_COPIES:
             return
