@@ -12,7 +12,7 @@ from backup_node import NOW, BackupTest, entry
 from bricklayer_node.backup import jobs, setup, tasks
 from bricklayer_node.backup.catalog import Catalog, Target, find_target
 from bricklayer_node.backup.cli import main
-from bricklayer_node.backup.files.extract import Extraction, make_tree
+from bricklayer_node.backup.files.extract import Extraction, find, make_tree, sync_tree
 from bricklayer_node.backup.phases import enter, phase, remove_staging
 from bricklayer_node.backup.restore import finish, swap, swap_back
 from bricklayer_node.backup.retention import DAY
@@ -173,6 +173,13 @@ class Files(BackupTest):
         for typed, searched in [("/old/a", "/old/a"), (f"{self.root}/a", "/old/a"), ("a", "/old/a"), ("", "/old")]:
             extraction = Extraction(source.restic, self.backup.scratch, find_target(self.backup, "latest"))
             self.assertRaisesRegex(BackupError, f"does not contain {searched}$", extraction.run, typed)
+
+    def test_a_failed_sync_or_listing_reports_its_reason(self):
+        self.node("files", volume="web")
+        self.program("xargs", "echo 'sync: No space left on device' >&2; exit 1")
+        expected = "cannot be synced: sync: No space left on device; .*`gluster volume status web detail`"
+        self.assertRaisesRegex(BackupError, expected, sync_tree, self.backup, self.root)
+        self.assertRaisesRegex(OSError, "cannot be listed: find: .*missing", find, self.root / "missing")
 
     def test_a_restore_waits_until_new_files_inherit_no_acl(self):
         self.node("files")

@@ -30,7 +30,8 @@ def stage(source: Source, target: str, job: str) -> None:
     backup = source.backup
     backup.need_mount()
     if phase(backup) not in ("none", "staging", "staged", "returned"):
-        raise BackupError("another restore is not finished")
+        hint = "`bricklayer status` with the cluster's spec shows how to continue or cancel it"
+        raise BackupError(f"another restore is not finished; {hint}")
     is_own = read_text(backup.staging / "backup") == f"{backup.name}\n"
     if target == "latest" or read_phase(backup)[:2] != ["staged", target] or not is_own:
         make_staging(backup)

@@ -171,7 +171,7 @@ class Files(Source):
                 raise BackupError(f"the restore would delete the repository {place}; restore with `--beside`")
         Extraction(self.restic, folder, target).run()
         self.backup.step("syncing the files")
-        sync_tree(folder / "data")
+        sync_tree(self.backup, folder / "data")
 
     def prepare_exchange(self) -> None:
         (old := self.backup.staging / "old/data").mkdir(parents=True, exist_ok=True)

@@ -49,17 +49,20 @@ def as_pattern(path: str) -> str:
 
 
 def find(*arguments: str | Path) -> list[str]:
-    listing = subprocess.run(["find", *arguments], stdout=subprocess.PIPE, check=False)
+    listing = subprocess.run(["find", *arguments], capture_output=True)
     if listing.returncode:
-        raise CommandError(f"the files in {arguments[0]} cannot be listed")
+        raise CommandError(f"the files in {arguments[0]} cannot be listed: {last_line(os.fsdecode(listing.stderr))}")
     return os.fsdecode(listing.stdout).split("\0")[:-1]
 
 
-def sync_tree(folder: Path) -> None:
+def sync_tree(backup: Backup, folder: Path) -> None:
     """A GlusterFS mount does not forward `syncfs` to the bricks."""
-    listing = Stage(["find", folder, "(", "-type", "f", "-o", "-type", "d", ")", "-print0"])
-    if not all(run_pipeline(listing, Stage(["xargs", "-0", "-P", "8", "-n", "64", "--", "sync", "--"]))):
-        raise BackupError("the restored files cannot be synced")
+    with backup.log.open("wb") as log:
+        listing = Stage(["find", folder, "(", "-type", "f", "-o", "-type", "d", ")", "-print0"], log)
+        results = run_pipeline(listing, Stage(["xargs", "-0", "-P", "8", "-n", "64", "--", "sync", "--"], log))
+    if not all(results):
+        hint = f"check the bricks with `gluster volume status {backup.volume} detail` on this node, and restore again"
+        raise BackupError(f"the restored files cannot be synced: {last_line(read_text(backup.log))}; {hint}")
 
 
 class Extraction:

@@ -77,7 +77,7 @@ def stop_programs(backup: Backup) -> None:
     while not are_programs_held(backup):
         backup.need_mount()
         if time.monotonic() > deadline:
-            raise BackupError("the service does not stop")
+            raise BackupError("the service does not stop; run `crm_mon -1rf` on this node to see what still runs")
         time.sleep(0.5)
 
 
