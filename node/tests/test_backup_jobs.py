@@ -7,7 +7,6 @@ from backup_node import NOW, BackupTest, entry
 
 from bricklayer_node.backup import jobs, setup, tasks
 from bricklayer_node.backup.catalog import Catalog, Listing
-from bricklayer_node.backup.checksums import checksums
 from bricklayer_node.backup.phases import enter
 from bricklayer_node.backup.query import job_state, percent_done
 from bricklayer_node.backup.retention import DAY, Entry
@@ -102,7 +101,7 @@ class Retention(BackupTest):
 
     def test_only_a_requested_backup_frees_a_repository_in_which_no_backup_has_succeeded_for_long(self):
         source = self.node("files", entry(9, label="old"), entry(9), keep_days=1)
-        (self.state / "checksums").write_text(checksums(self.backup))
+        (self.state / "checksums").write_text(self.backup.checksums())
         self.assertEqual([self.expired(source), self.expired(source, NOW)], [[], ["old"]])
         attempt = self.patch("backup.jobs.attempt", return_value=(True, ""))
         jobs.run_job(source, "1", "backup", "full")
@@ -119,10 +118,10 @@ class Retention(BackupTest):
             (1, True, (1, [])),
         ]:
             source = self.node("files", *entries, keep_days=keep_days)
-            (self.state / "found").write_text(source.repository.identity if is_known else "other")
+            (self.state / "found").write_text(self.backup.repository_id if is_known else "other")
             self.patch("backup.files.backup.Files.list_repository", return_value=Listing("7", entries))
             self.patch("os.fchown")
-            source.config_text = str
+            source.restic.config_text = str
             setup.configure(source)
             surplus = [it for it in self.query(source) if it.startswith("surplus")]
             self.assertEqual((len(self.expired(source)), surplus), expected)
@@ -140,10 +139,10 @@ class Setup(BackupTest):
         source = self.node("files", host="::1", host_port=9000, bucket="b", region="r", uri_style="host")
         for name in ("password", "s3-key", "s3-secret"):
             self.write(f"etc/nightly/secrets/{name}", ' it\'s $HOME "=" \\ #é \r\nmore')
-        source.config.write_text(source.config_text())
+        (config := source.restic.config).write_text(source.restic.config_text())
         self.program("restic", 'printf "%s\\n" "$* $RESTIC_REPOSITORY $RESTIC_PASSWORD"')
         expected = '-o s3.bucket-lookup=dns init s3:https://[::1]:9000/b it\'s $HOME "=" \\ #é\n'
-        by_hand = subprocess.check_output(["sh", "-c", f"PATH={self.top}/bin; . {source.config}; restic init"])
+        by_hand = subprocess.check_output(["sh", "-c", f"PATH={self.top}/bin; . {config}; restic init"])
         self.assertEqual([by_hand.decode(), source.restic.output("init")[1]], [expected] * 2)
 
     def test_ending_a_backup_spares_a_repository_below_its_scratch_folder(self):

@@ -9,7 +9,6 @@ from typing import NamedTuple
 
 from ..commands import own_program, run
 from ..files import read_text
-from .repository import Repository
 from .retention import Entry, find_good, read_entries
 from .settings import Backup
 from .system import BackupError, exists, last_line, lines_of, now, record
@@ -57,7 +56,7 @@ class Catalog:
         record(backup.state / "catalog", self.text.rstrip("\n"))
         (backup.state / "failed-repository").unlink(missing_ok=True)
         if self.is_ready:
-            record(backup.state / "found", Repository(backup).identity)
+            record(backup.state / "found", backup.repository_id)
         if exists(backup.state / "surplus") and not self.expired(backup):
             (backup.state / "surplus").unlink(missing_ok=True)
 

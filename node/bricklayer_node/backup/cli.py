@@ -50,7 +50,7 @@ COMMANDS: dict[str, Callable[..., object]] = {
     "query": print_state,
     "job": jobs.run_job,
     "task": print_result,
-    "mount": lambda source: source.repository.mount(source.owner),
+    "mount": lambda source: source.repository.mount(),
     "take-over": lambda source: source.take_over(),
     # A job of release 852dd670 calls these, if it outlasts the upgrade.
     "adopt": lambda source: source.take_over() if isinstance(source, Files) else None,

@@ -12,7 +12,6 @@ from .. import units
 from ..commands import within
 from ..files import opened, read_text
 from .catalog import Catalog
-from .checksums import is_configured
 from .phases import read_phase
 from .settings import STAGING, Backup
 from .source import Source
@@ -58,7 +57,7 @@ def query(source: Source, job: str = "") -> Iterator[tuple[object, ...]]:
     state = job and job_state(backup, job)
     catalog = Catalog.of(backup)
     yield "now", now()
-    if is_configured(backup):
+    if backup.is_configured():
         yield ("configured",)
         yield "since", int((backup.state / "checksums").stat().st_mtime)
     lines = lines_of(catalog.text)

@@ -8,6 +8,7 @@ import os
 import pwd
 import shutil
 import subprocess
+from abc import ABC, abstractmethod
 from contextlib import suppress
 from pathlib import Path
 
@@ -35,18 +36,32 @@ ServerAliveCountMax 3
 """
 
 
-class Repository:
+class Repository(ABC):
+    # The user that accesses it, and the file in `live/` with its settings.
+    owner: str
+    config_name: str
+
     def __init__(self, backup: Backup) -> None:
         self.backup, self.values = backup, backup.values
+        self.config = backup.live / self.config_name
         self.type, self.host, self.base = self.values["type"], self.values["host"], self.values["base"]
         # pgBackRest supports SFTP only since version 2.46, so sshfs mounts a repository on an SSH host.
-        self.mount_unit, self.mount_point = f"bricklayer-repository-{backup.name}.service", f"{backup.run}.repository"
+        self.mount_unit, self.mount_point = backup.mount_unit, f"{backup.run}.repository"
         self.location = (self.mount_point if self.type == "ssh" else self.base) + self.values["below"]
-        self.identity = "{kind} {type} {host} {bucket} {base}{below}|{user}:{host_port}".format_map(self.values)
+
+    @abstractmethod
+    def config_text(self) -> str: ...
+
+    @abstractmethod
+    def create(self) -> None: ...
+
+    def trim_cache(self) -> None:
+        """Runs every minute, unless a job runs."""
 
     def is_known(self) -> bool:
         """Whether this node has found backups in it before. Release f8dbaf4b recorded neither the user nor the port."""
-        return read_text(self.backup.state / "found").rstrip("\n") in (self.identity, self.identity.rpartition("|")[0])
+        own = self.backup.repository_id
+        return read_text(self.backup.state / "found").rstrip("\n") in (own, own.rpartition("|")[0])
 
     def secret(self, name: str) -> str:
         """The first line, without the spaces around it, which both programs ignore in their files."""
@@ -70,11 +85,11 @@ class Repository:
     def is_local(self) -> bool:
         return self.type == "directory" and succeeds("df", "-l", "--", self.base)
 
-    def make_folder(self, owner: str) -> None:
+    def make_folder(self) -> None:
         """On NFS, root often has no rights."""
-        if self.type == "directory" and not succeeds(*as_user(owner), "mkdir", "-p", "--", self.location):
+        if self.type == "directory" and not succeeds(*as_user(self.owner), "mkdir", "-p", "--", self.location):
             os.makedirs(self.location, exist_ok=True)
-            shutil.chown(self.location, owner, pwd.getpwnam(owner).pw_gid)
+            shutil.chown(self.location, self.owner, pwd.getpwnam(self.owner).pw_gid)
 
     def write_login(self, folder: Path) -> None:
         # OpenSSH rejects a key with carriage returns, or without a line break at its end.
@@ -102,9 +117,9 @@ class Repository:
             hint = f"see `journalctl --unit {unit}` on this node"
             raise BackupError(f"sshfs cannot mount {self.base} of {self.host}; {hint}")
 
-    def mount(self, owner: str) -> None:
+    def mount(self) -> None:
         """Replaces this process."""
-        live, user, group = self.backup.live, pwd.getpwnam(owner).pw_uid, grp.getgrnam(owner).gr_gid
+        live, user, group = self.backup.live, pwd.getpwnam(self.owner).pw_uid, grp.getgrnam(self.owner).gr_gid
         options = f"allow_other,default_permissions,umask=077,uid={user},gid={group},reconnect,dir_cache=no"
         with suppress(FileExistsError):
             os.makedirs(self.mount_point)

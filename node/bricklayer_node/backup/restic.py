@@ -14,7 +14,8 @@ from typing import IO, Any
 
 from ..commands import Stage, Word, try_run
 from ..files import read_text
-from .source import Source
+from .repository import Repository
+from .settings import Backup
 from .system import MIB, BackupError, exists, lines_of, remove
 
 RESERVE_MIB = 32
@@ -30,36 +31,37 @@ def saved_snapshot(log: Path) -> str:
     raise BackupError("restic has saved no snapshot")
 
 
-class Restic:
-    def __init__(self, source: Source, log: Path | None = None) -> None:
-        self.source, self.backup, self.repository = source, source.backup, source.repository
-        self.log = log or source.backup.log
+class Restic(Repository):
+    owner, config_name = "root", "restic.env"
+
+    def __init__(self, backup: Backup, log: Path | None = None) -> None:
+        super().__init__(backup)
+        self.log = log or backup.log
         # restic has to write a lock and an index before it can delete anything.
-        self.reserve = Path(self.repository.location, "bricklayer-reserve")
+        self.reserve = Path(self.location, "bricklayer-reserve")
 
     def config_text(self) -> str:
         """A script for a shell, which the runbook also uses."""
-        repository, values = self.repository, self.backup.values
-        variables = {"RESTIC_PASSWORD": repository.secret("password"), "RESTIC_REPOSITORY": repository.location}
+        variables = {"RESTIC_PASSWORD": self.secret("password"), "RESTIC_REPOSITORY": self.location}
         variables["RESTIC_CACHE_DIR"], function = f"{self.backup.scratch}/cache", ""
-        if repository.type == "s3":
-            host = f"[{repository.host}]" if ":" in repository.host else repository.host
-            server = f"{values['scheme'] or 'https'}://{host}:{values['host_port']}"
-            variables["RESTIC_REPOSITORY"] = f"s3:{server}/{values['bucket']}{repository.location}"
-            variables["AWS_DEFAULT_REGION"] = values["region"]
-            variables["AWS_ACCESS_KEY_ID"] = repository.secret("s3-key")
-            variables["AWS_SECRET_ACCESS_KEY"] = repository.secret("s3-secret")
-            if authority := repository.live_authority():
+        if self.type == "s3":
+            host = f"[{self.host}]" if ":" in self.host else self.host
+            server = f"{self.values['scheme'] or 'https'}://{host}:{self.values['host_port']}"
+            variables["RESTIC_REPOSITORY"] = f"s3:{server}/{self.values['bucket']}{self.location}"
+            variables["AWS_DEFAULT_REGION"] = self.values["region"]
+            variables["AWS_ACCESS_KEY_ID"] = self.secret("s3-key")
+            variables["AWS_SECRET_ACCESS_KEY"] = self.secret("s3-secret")
+            if authority := self.live_authority():
                 variables["SSL_CERT_FILE"] = str(authority)
             # restic has no variable for this option.
-            if style := values["uri_style"].replace("host", "dns"):
+            if style := self.values["uri_style"].replace("host", "dns"):
                 function = f'restic() {{ command restic -o s3.bucket-lookup={style} "$@"; }}\n'
         return "".join(f"export {name}={shlex.quote(value)}\n" for name, value in variables.items()) + function
 
     def stage(self, *arguments: Word, errors: IO[bytes] | None = None, folder: Path | None = None) -> Stage:
         command: list[Word] = ["restic"]
         environment = dict(os.environ, RESTIC_PROGRESS_FPS="0.5", TZ="UTC")
-        for first, *words in map(shlex.split, lines_of(os.fsdecode(self.source.config.read_bytes()))):
+        for first, *words in map(shlex.split, lines_of(os.fsdecode(self.config.read_bytes()))):
             if first == "export":
                 environment.update([words[0].partition("=")[::2]])
             else:
@@ -125,12 +127,12 @@ class Restic:
     def remove_stale_locks(self) -> None:
         """restic takes the lock of another host for stale after 30 minutes. But only one node runs a service."""
         if locks := self.locks():
-            are_ours = all(self.holder(it).lower().split(".")[0] in self.backup.values["nodes"].split() for it in locks)
+            are_ours = all(self.holder(it).lower().split(".")[0] in self.values["nodes"].split() for it in locks)
             self.locking("the repository cannot be unlocked", "unlock", *(["--remove-all"] if are_ours else []))
 
     def need_room(self) -> None:
         """A backup must not use up the reserve. sshfs hides why a write fails, and restic 0.18 tries for 15 minutes."""
-        if self.repository.type == "s3":
+        if self.type == "s3":
             return
         if not exists(self.reserve):
             fill(self.reserve, RESERVE_MIB)
@@ -140,7 +142,7 @@ class Restic:
 
     def forget(self, snapshots: Sequence[str], *, makes_room: bool) -> None:
         failure = "expired backups cannot be removed"
-        if makes_room and self.repository.type != "s3":
+        if makes_room and self.type != "s3":
             self.reserve.unlink(missing_ok=True)
         self.remove_stale_locks()
         for batch in batches(snapshots):

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import hashlib
 from collections import defaultdict
 from pathlib import Path
 
+from .. import units
 from ..commands import PROGRAMS
-from ..files import read_pairs
+from ..files import read_pairs, read_text
 from ..mounts import mounts
 from ..schedule import Schedule
 from .retention import Retention
@@ -46,6 +48,8 @@ class Backup:
         # The output of the running program, which shows the progress.
         self.log = self.run / "log"
         self.timer, self.service = f"bricklayer-backup-{name}.timer", f"bricklayer-backup-{name}.service"
+        self.mount_unit = f"bricklayer-repository-{name}.service"
+        self.repository_id = "{kind} {type} {host} {bucket} {base}{below}|{user}:{host_port}".format_map(values)
 
     def number(self, key: str) -> int:
         return int(self.values[key] or 0)
@@ -80,6 +84,25 @@ class Backup:
     def peers(self) -> list[Backup]:
         """All backups of the same data on this node, including this one."""
         return [it for it in all_backups() if it.root == self.root]
+
+    def checksums(self) -> str:
+        """Covers everything that `configure` reads or writes."""
+        unit_files = [units.UNITS / it for it in (self.service, self.timer, self.mount_unit)]
+        files = sorted(filter(Path.is_file, [PROGRAM, *self.folder.rglob("*"), *unit_files]), key=bytes)
+        return "".join(map(checksum_line, files))
+
+    def is_configured(self) -> bool:
+        links = [f"timers.target.wants/{self.timer}"]
+        links += [f"multi-user.target.wants/{self.mount_unit}"] if self.values["type"] == "ssh" else []
+        try:
+            is_unchanged = self.checksums() == read_text(self.state / "checksums")
+        except FileNotFoundError:
+            return False
+        return is_unchanged and all((units.UNITS / it).is_symlink() for it in links) and units.is_active(self.timer)
+
+
+def checksum_line(file: Path) -> str:
+    return f"{hashlib.sha256(file.read_bytes()).hexdigest()}  {file}\n"
 
 
 def all_backups() -> list[Backup]:

@@ -5,11 +5,11 @@ from __future__ import annotations
 import grp
 import os
 from contextlib import suppress
+from pathlib import Path
 
 from .. import units
 from ..files import make_folder, replace_file, sync
 from .catalog import Catalog, refresh_catalog
-from .checksums import checksums
 from .jobs import stop_helpers, stop_jobs
 from .phases import need_whole
 from .repository import TEMPLATES
@@ -33,15 +33,15 @@ def read_repository(source: Source) -> Catalog:
 
 def replace_config(source: Source) -> Catalog:
     """A wrong password or key must not replace one that works."""
-    trial = type(source)(source.backup)
-    trial.config = source.config.with_name(f"{source.config.name}.new")
+    repository, trial = source.repository, type(source)(source.backup)
+    draft = trial.repository.config = Path(f"{repository.config}.new")
     try:
-        replace_file(trial.config, source.config_text(), 0o640, grp.getgrnam(source.owner).gr_gid)
+        replace_file(draft, repository.config_text(), 0o640, grp.getgrnam(repository.owner).gr_gid)
         catalog = read_repository(trial)
-        trial.config.replace(source.config)
+        draft.replace(repository.config)
     finally:
-        trial.config.unlink(missing_ok=True)
-    sync(source.config.parent)
+        draft.unlink(missing_ok=True)
+    sync(source.backup.live)
     return catalog
 
 
@@ -66,13 +66,13 @@ def configure(source: Source) -> None:
     units.install(backup.service, TEMPLATES / "tick.service", name=backup.name)
     units.install(backup.timer, TEMPLATES / "tick.timer", name=backup.name)
     units.systemctl("enable", "--now", backup.timer)
-    replace_file(backup.state / "checksums", checksums(backup), 0o600)
+    replace_file(backup.state / "checksums", backup.checksums(), 0o600)
 
 
 def create_repository(source: Source) -> None:
     make_folder(source.backup.run)
-    source.repository.make_folder(source.owner)
-    source.create_repository()
+    source.repository.make_folder()
+    source.repository.create()
     refresh_catalog(source.backup)
     units.systemctl("start", "--no-block", source.backup.service)
 

@@ -31,22 +31,14 @@ class Activity(NamedTuple):
 class Source(ABC):
     """A method with a body is optional."""
 
-    # The user that accesses the repository, and the file in `live/` with its settings.
-    owner: str
-    config_name: str
+    repository: Repository
 
     def __init__(self, backup: Backup) -> None:
-        self.backup, self.repository, self.config = backup, Repository(backup), backup.live / self.config_name
+        self.backup = backup
 
     def commands(self) -> dict[str, Callable[..., None]]:
         """The commands of the program that only this kind has."""
         return {}
-
-    @abstractmethod
-    def config_text(self) -> str: ...
-
-    @abstractmethod
-    def create_repository(self) -> None: ...
 
     @abstractmethod
     def list_repository(self) -> Listing | None:
@@ -75,9 +67,6 @@ class Source(ABC):
 
     def keep_archiving(self) -> None:
         """Runs every minute, also beside a job."""
-
-    def tidy(self) -> None:
-        """Runs every minute, unless a job runs."""
 
     def release_service(self, holder: Backup) -> None:
         """Starts the programs that a backup of the same data has stopped."""

@@ -8,9 +8,8 @@ from .. import units
 from ..files import locked, read_text
 from . import restore
 from .catalog import Catalog, UnusableError, find_target, refresh_catalog
-from .checksums import checksum_line
 from .phases import need_whole, phase
-from .settings import VOLATILE, Backup
+from .settings import VOLATILE, Backup, checksum_line
 from .source import Source
 from .system import EXPECTED, BackupError, exists, now, record, remove
 

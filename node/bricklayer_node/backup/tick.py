@@ -50,7 +50,7 @@ def has_just_failed(source: Source, task: str) -> bool:
 def run_due_task(source: Source) -> None:
     backup = source.backup
     backup.step("reading the repository")
-    source.tidy()
+    source.repository.trim_cache()
     # The node that has stopped the service can have crashed.
     if backup.is_mounted():
         source.release_service(backup)

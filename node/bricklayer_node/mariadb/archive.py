@@ -11,7 +11,6 @@ from typing import NamedTuple
 
 from ..backup.restic import Restic, tags_of
 from ..backup.settings import Backup
-from ..backup.source import Source
 from ..backup.system import BackupError, now, record
 from ..files import locked, opened
 from .server import AS_MYSQL, Server, begin_timeline, binlog_name, binlogs_in, created_at, read_note
@@ -134,11 +133,11 @@ class Archiver:
 
 
 @contextmanager
-def archiver_in(data: Path, source: Source, failure: str) -> Iterator[Archiver]:
+def archiver_in(data: Path, backup: Backup, failure: str) -> Iterator[Archiver]:
     """It has a log of its own, because it runs beside the jobs."""
-    with repository_locked(source.backup):
+    with repository_locked(backup):
         os.chdir(data)
         try:
-            yield Archiver(Restic(source, source.backup.run / "archiver.log"), failure)
+            yield Archiver(Restic(backup, backup.run / "archiver.log"), failure)
         finally:
             os.chdir("/")

@@ -36,21 +36,14 @@ def read_entry(tags: dict[str, str]) -> Entry:
 
 
 class Mariadb(Database):
-    owner, config_name = "root", "restic.env"
-
     def __init__(self, backup: Backup) -> None:
         super().__init__(backup)
-        self.restic, self.server = Restic(self), Server(backup.values["server"])
+        self.repository = self.restic = Restic(backup)
+        self.server = Server(backup.values["server"])
         self.last_archiving = self.server.runtime / f"archived.{backup.name}"
 
     def commands(self) -> dict[str, Callable[..., None]]:
         return {"start-archiver": self.start_archiver, "archiver": self.run_archiver}
-
-    def config_text(self) -> str:
-        return self.restic.config_text()
-
-    def create_repository(self) -> None:
-        self.restic.create()
 
     def list_repository(self) -> Listing | None:
         if (snapshots := self.restic.snapshots("mariadb,complete")) is None:
@@ -81,9 +74,6 @@ class Mariadb(Database):
     def run_state(self) -> str:
         return try_run("systemctl", "show", "-p", "InvocationID", "-p", "ActiveState", "--", self.server.unit) or ""
 
-    def tidy(self) -> None:
-        self.restic.trim_cache()
-
     def is_archiving(self) -> bool:
         """The repository gets nothing while a restore can be cancelled. So timelines never overlap."""
         return phase(self.backup) != "swapped"
@@ -91,7 +81,7 @@ class Mariadb(Database):
     def start_archiver(self) -> None:
         """It has a unit of its own, so that neither a long backup delays it, nor it a failover."""
         unit = self.backup.job_unit("archive")
-        if exists(self.config) and not units.is_active(unit):
+        if exists(self.restic.config) and not units.is_active(unit):
             properties = [f"PartOf={self.server.unit}", "RuntimeMaxSec=1h", "KillSignal=SIGINT", "TimeoutStopSec=5"]
             properties += ["SyslogLevel=notice", "LogLevelMax=notice"]
             units.start_transient(unit, [PROGRAM, self.backup.name, "archiver"], *properties)
@@ -111,7 +101,7 @@ class Mariadb(Database):
 
     def archive_binlogs(self) -> list[str]:
         """Returns the snapshots that were spare before."""
-        with archiver_in(self.data, self, "the binary log cannot be archived") as archiver:
+        with archiver_in(self.data, self.backup, "the binary log cannot be archived") as archiver:
             if not archiver.is_of_other_database():
                 archiver.follow(self.server)
             return archiver.archive.spare
@@ -224,6 +214,6 @@ class Mariadb(Database):
         if not (is_same and read_note(old, "timeline") and binlogs_in(old)):
             return
         failure = f"the last changes of the old database cannot be archived (to give them up, delete {old}/binlog.*)"
-        with archiver_in(old, self, failure) as archiver:
+        with archiver_in(old, self.backup, failure) as archiver:
             if not archiver.is_of_other_database():
                 archiver.complete(int(read_note(self.data, "timeline"), 16))

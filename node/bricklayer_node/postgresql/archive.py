@@ -17,15 +17,11 @@ from ..backup.settings import Backup
 from ..backup.system import BackupError, exists, free_bytes
 from ..commands import within
 from ..files import age_of, read_text, sync
-from .pgbackrest import CONFIG_NAME
+from .pgbackrest import Backrest
 from .server import Server, waiting_in
 
 # PostgreSQL takes every exit status up to 125 for the end of the archive, and would silently stop at a damaged file.
 END_OF_ARCHIVE, FATAL = 1, 200
-
-
-def pgbackrest(backup: Backup, *arguments: str) -> list[str]:
-    return ["pgbackrest", f"--config={backup.live / CONFIG_NAME}", f"--stanza={backup.name}", *arguments]
 
 
 class Courier:
@@ -42,7 +38,7 @@ class Courier:
 
     def upload(self, file: str) -> bool:
         if not exists(self.pushed / file) and not self.delays_stop():
-            child = subprocess.Popen(pgbackrest(self.backup, "archive-push", f"pg_wal/{file}"), cwd=self.data)
+            child = subprocess.Popen(Backrest(self.backup).command("archive-push", f"pg_wal/{file}"), cwd=self.data)
             within(60, lambda: has_ended(child) or self.delays_stop(), pause=0)
             child.kill()
             if child.wait() == 0:
@@ -122,7 +118,7 @@ def fetch_file(backup: Backup, file: str, copy: Path) -> int:
             # PostgreSQL renames a file before it reuses it.
             if exists(original):
                 return 0
-    status = subprocess.call(pgbackrest(backup, f"--pg1-path={os.getcwd()}", "archive-get", file, str(copy)))
+    status = subprocess.call(Backrest(backup).command(f"--pg1-path={os.getcwd()}", "archive-get", file, str(copy)))
     # The restored database takes the first timeline without a history. That can have expired, or be elsewhere.
     if status == END_OF_ARCHIVE and file[8:] == ".history" and int(file[:8], 16) <= int(highest, 16):
         copy.write_bytes(b"")

@@ -16,7 +16,7 @@ from ..commands import Word, run, succeeds
 from ..files import read_text
 from . import archive
 from .copy import CopyServer
-from .pgbackrest import CONFIG_NAME, Backrest
+from .pgbackrest import Backrest
 from .recovery import Recovery
 from .server import AS_POSTGRES, GAP, SOCKETS, Server, identifier_in, timeline_in, waiting_in, write_as_postgres
 from .timeline import stamp_history
@@ -25,21 +25,14 @@ PREDECESSORS = "bricklayer-predecessors"
 
 
 class Postgresql(Database):
-    owner, config_name = "postgres", CONFIG_NAME
-
     def __init__(self, backup: Backup) -> None:
         super().__init__(backup)
-        self.server, self.backrest = Server(backup), Backrest(self)
+        self.repository = self.backrest = Backrest(backup)
+        self.server = Server(backup)
 
     def commands(self) -> dict[str, Callable[..., None]]:
         # pgBackRest checks that the `archive_command` contains its name.
         return {"pgbackrest-push": partial(archive.push, self.backup)}
-
-    def config_text(self) -> str:
-        return self.backrest.config_text()
-
-    def create_repository(self) -> None:
-        self.backrest.logged("the repository cannot be created", "stanza-create")
 
     def list_repository(self) -> Listing | None:
         return self.backrest.listing()

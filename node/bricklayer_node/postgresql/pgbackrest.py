@@ -9,14 +9,13 @@ from contextlib import suppress
 from typing import Any
 
 from ..backup.catalog import Listing
+from ..backup.repository import Repository
 from ..backup.retention import Entry
-from ..backup.source import Source
 from ..backup.system import BackupError, lines_of
 from ..commands import Word, run, try_run
 from ..files import age_of, read_text
 from .server import AS_POSTGRES, SOCKETS, Server
 
-CONFIG_NAME = "pgbackrest.conf"
 S3_CONFIG = """repo1-type=s3
 repo1-s3-endpoint={host}
 repo1-storage-port={host_port}
@@ -55,37 +54,33 @@ STALL_SECONDS = 150
 READY, MISSING = (0, 2), (1, 3)
 
 
-class Backrest:
-    def __init__(self, source: Source) -> None:
-        self.source, self.backup = source, source.backup
+class Backrest(Repository):
+    owner, config_name = "postgres", "pgbackrest.conf"
 
     def config_text(self) -> str:
-        repository, values = self.source.repository, self.backup.values
         # The type `cifs` needs no symbolic links.
-        storage = "repo1-type=cifs\n" if repository.type == "ssh" else "repo1-type=posix\n"
-        if repository.type == "s3":
-            key, secret = repository.secret("s3-key"), repository.secret("s3-secret")
-            storage = S3_CONFIG.format(style=values["uri_style"] or "path", key=key, secret=secret, **values)
-            if authority := repository.live_authority():
+        storage = "repo1-type=cifs\n" if self.type == "ssh" else "repo1-type=posix\n"
+        if self.type == "s3":
+            key, secret = self.secret("s3-key"), self.secret("s3-secret")
+            storage = S3_CONFIG.format(style=self.values["uri_style"] or "path", key=key, secret=secret, **self.values)
+            if authority := self.live_authority():
                 storage += f"repo1-storage-ca-file={authority}\n"
-        own = {"location": repository.location, "password": repository.secret("password"), "name": self.backup.name}
-        return CONFIG.format(storage=storage, sockets=SOCKETS, **own, **values)
+        own = {"location": self.location, "password": self.secret("password"), "name": self.backup.name}
+        return CONFIG.format(storage=storage, sockets=SOCKETS, **own, **self.values)
+
+    def create(self) -> None:
+        self.logged("the repository cannot be created", "stanza-create")
 
     def command(self, *arguments: Word) -> list[Word]:
-        return [
-            *AS_POSTGRES,
-            "pgbackrest",
-            f"--config={self.source.config}",
-            f"--stanza={self.backup.name}",
-            *arguments,
-        ]
+        """Only the user postgres may run it."""
+        return ["pgbackrest", f"--config={self.config}", f"--stanza={self.backup.name}", *arguments]
 
     def output(self, *arguments: Word) -> str:
-        return run(*self.command(*arguments))
+        return run(*AS_POSTGRES, *self.command(*arguments))
 
     def start(self, *arguments: Word) -> subprocess.Popen[bytes]:
         with self.backup.log.open("wb") as log:
-            return subprocess.Popen(self.command(*VERBOSE, *arguments), stdout=log, stderr=log)
+            return subprocess.Popen([*AS_POSTGRES, *self.command(*VERBOSE, *arguments)], stdout=log, stderr=log)
 
     def logged(self, failure: str, *arguments: Word) -> None:
         if self.start(*arguments).wait():
@@ -118,7 +113,7 @@ class Backrest:
         return first[1] if first else "pgBackRest was ended"
 
     def listing(self) -> Listing | None:
-        if (text := try_run(*self.command("info", "--output=json", "--log-level-console=off"))) is None:
+        if (text := try_run(*AS_POSTGRES, *self.command("info", "--output=json", "--log-level-console=off"))) is None:
             raise BackupError("pgBackRest cannot read its configuration")
         # With a wrong password, the message quotes random bytes, and the output may be invalid JSON.
         if "CryptoError" in text or "FormatError" in text:

@@ -25,11 +25,10 @@ from .snapshot import INTERNAL, Snapshot
 
 
 class Files(Source):
-    owner, config_name = "root", "restic.env"
-
     def __init__(self, backup: Backup) -> None:
         super().__init__(backup)
-        self.restic, self.root = Restic(self), backup.root
+        self.repository = self.restic = Restic(backup)
+        self.root = backup.root
 
     def commands(self) -> dict[str, Callable[..., None]]:
         def replace_process(*arguments: str | Path) -> None:
@@ -40,12 +39,6 @@ class Files(Source):
             "probe": lambda: replace_process("cat", "config", "--no-lock", "--no-cache"),
             "mount-snapshots": lambda: replace_process("mount", "--no-lock", snapshots_folder(self.backup)),
         }
-
-    def config_text(self) -> str:
-        return self.restic.config_text()
-
-    def create_repository(self) -> None:
-        self.restic.create()
 
     def list_repository(self) -> Listing | None:
         if (snapshots := self.restic.snapshots("complete")) is None:
@@ -70,9 +63,6 @@ class Files(Source):
 
     def activity(self) -> Activity | None:
         return Activity(self.volume_id()) if self.backup.is_mounted() else None
-
-    def tidy(self) -> None:
-        self.restic.trim_cache()
 
     def release_service(self, holder: Backup) -> None:
         quiesce.release_hold(holder)
