@@ -6,7 +6,7 @@ import os
 import subprocess
 import time
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import IO, NamedTuple, Union
 
@@ -74,6 +74,12 @@ def run_pipeline(*stages: Stage, output: IO[bytes] | int = subprocess.DEVNULL) -
             if pipe:
                 pipe.close()
     return [child.returncode == 0 for child in children]
+
+
+def ends_within(seconds: float, child: subprocess.Popen[bytes]) -> bool:
+    with suppress(subprocess.TimeoutExpired):
+        child.wait(seconds)
+    return child.returncode is not None
 
 
 def within(seconds: float, is_done: Callable[[], bool], pause: float = 0.02) -> bool:

@@ -95,7 +95,7 @@ class Retention(BackupTest):
             self.assertEqual(self.fates(backups, keep_days=1, verify_period=1), expected, backups)
 
     def expired(self, source, time=0):
-        forget = self.patch("backup.restic.Restic.forget")
+        forget = self.patch("backup.restic.Restic.expire")
         tasks.expire(source, makes_room=True, time=time)
         return forget.call_args.args[0] if forget.called else []
 
@@ -109,6 +109,19 @@ class Retention(BackupTest):
         self.staging.mkdir()
         enter(self.backup, "staging", "latest", "1")
         self.assertEqual(self.expired(source, NOW), [])
+
+    def test_each_program_is_given_the_expired_backups(self):
+        entries = [entry(30, "00000001", "old", "a1"), entry(20, "00000001", "kept", "b2"), entry(0, "00000001")]
+        for kind, expected in [
+            ("files", ["restic forget old\n"]),
+            ("mariadb", ["restic forget a1\n"]),
+            ("database", ["repo-rm --recurse backup/nightly/old\n", "expire --repo1-retention-archive=2 "]),
+        ]:
+            source = self.node(kind, *(it._replace(used="1") for it in entries))
+            self.program("restic", "if [ $1 = snapshots ]; then echo []; fi")
+            (self.state / "checksums").write_text(self.backup.checksums())
+            tasks.expire(source, makes_room=False)
+            self.assertEqual([it for it in [*expected, "kept", "b2"] if it in self.calls()], expected)
 
     def test_a_repository_that_is_new_to_the_node_expires_nothing_that_is_already_beyond_keep(self):
         entries = [entry(40), entry(20), entry(0)]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import subprocess
 import sys
+from collections import defaultdict
 from collections.abc import Iterator
 from typing import NamedTuple
 
@@ -49,15 +50,19 @@ class Catalog:
     def of(cls, backup: Backup) -> Catalog:
         return cls(read_text(backup.state / "catalog"))
 
-    def expired(self, backup: Backup, time: int = 0) -> list[Entry]:
-        return [it for it, fate in zip(self.entries, backup.retention.fates(self.entries, time)) if fate == "expired"]
+    def by_fate(self, backup: Backup, time: int = 0) -> dict[str, list[Entry]]:
+        """`retention.py` describes the fates."""
+        groups = defaultdict(list)
+        for entry, fate in zip(self.entries, backup.retention.fates(self.entries, time)):
+            groups[fate].append(entry)
+        return groups
 
     def save(self, backup: Backup) -> None:
         record(backup.state / "catalog", self.text.rstrip("\n"))
         (backup.state / "failed-repository").unlink(missing_ok=True)
         if self.is_ready:
             record(backup.state / "found", backup.repository_id)
-        if exists(backup.state / "surplus") and not self.expired(backup):
+        if exists(backup.state / "surplus") and not self.by_fate(backup)["expired"]:
             (backup.state / "surplus").unlink(missing_ok=True)
 
 

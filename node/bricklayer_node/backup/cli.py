@@ -15,7 +15,7 @@ from .files.backup import Files
 from .query import query
 from .settings import Backup, NotInstalledError
 from .source import Source
-from .system import EXPECTED, BackupError
+from .system import EXPECTED, BackupError, as_line
 from .tick import tick
 
 KINDS: dict[str, Callable[[Backup], Source]] = {"files": Files, "database": Postgresql, "mariadb": Mariadb}
@@ -29,14 +29,6 @@ def exchange(source: Source, move: Callable[[Source], None]) -> None:
         move(source)
 
 
-def print_state(source: Source, job: str = "") -> None:
-    print("\n".join("\t".join(map(str, row)) for row in query(source, job)))
-
-
-def print_result(source: Source, *arguments: str) -> None:
-    print(tasks.run_task(source, *arguments) or "")
-
-
 COMMANDS: dict[str, Callable[..., object]] = {
     "configure": setup.configure,
     "create": setup.create_repository,
@@ -47,9 +39,9 @@ COMMANDS: dict[str, Callable[..., object]] = {
     "swap": lambda source: exchange(source, restore.swap),
     "swap-back": lambda source: exchange(source, restore.swap_back),
     "catalog": lambda source: print(setup.read_repository(source).text, end=""),
-    "query": print_state,
+    "query": lambda source, job="": print("".join(map(as_line, query(source, job))), end=""),
     "job": jobs.run_job,
-    "task": print_result,
+    "task": lambda source, *arguments: print(tasks.run_task(source, *arguments) or ""),
     "mount": lambda source: source.repository.mount(),
     "take-over": lambda source: source.take_over(),
     # A job of release 852dd670 calls these, if it outlasts the upgrade.

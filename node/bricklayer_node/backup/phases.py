@@ -9,7 +9,7 @@ from pathlib import Path
 
 from ..files import replace_file, sync
 from .settings import Backup
-from .system import BackupError, exists, record, remove
+from .system import BackupError, as_line, exists, record, remove
 
 
 def read_phase(backup: Backup) -> list[str]:
@@ -34,7 +34,7 @@ def need_whole(backup: Backup) -> None:
 
 def enter(backup: Backup, name: str, *details: str) -> None:
     sync(backup.staging, backup.root)
-    replace_file(backup.staging / "phase", "\t".join([name, *(details or read_phase(backup)[1:])]) + "\n", 0o600)
+    replace_file(backup.staging / "phase", as_line([name, *(details or read_phase(backup)[1:])]), 0o600)
     copy_phase(backup)
 
 

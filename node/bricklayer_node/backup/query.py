@@ -71,7 +71,7 @@ def query(source: Source, job: str = "") -> Iterator[tuple[object, ...]]:
             yield activity.row()
             yield from (("predecessor", it) for it in source.predecessors())
     if exists(backup.state / "surplus"):
-        yield "surplus", len(catalog.expired(backup))
+        yield "surplus", len(catalog.by_fate(backup)["expired"])
     if exists(backup.scratch / "beside"):
         yield "beside", backup.scratch / "beside"
     if is_busy(backup) and (step := read_text(backup.run / "step")):

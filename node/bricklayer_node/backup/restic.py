@@ -7,7 +7,7 @@ import os
 import re
 import shlex
 import subprocess
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import IO, Any
@@ -19,6 +19,7 @@ from .settings import Backup
 from .system import MIB, BackupError, exists, lines_of, remove
 
 RESERVE_MIB = 32
+BATCH = 10_000
 
 
 def tags_of(snapshot: Any) -> dict[str, str]:
@@ -140,13 +141,17 @@ class Restic(Repository):
         fill(probe, 1)
         probe.unlink(missing_ok=True)
 
-    def forget(self, snapshots: Sequence[str], *, makes_room: bool) -> None:
+    def forget(self, failure: str, snapshots: Sequence[str]) -> None:
+        self.remove_stale_locks()
+        # A command line has a limited length.
+        for start in range(0, len(snapshots), BATCH):
+            self.locking(failure, "forget", *snapshots[start : start + BATCH])
+
+    def expire(self, snapshots: Sequence[str], *, makes_room: bool) -> None:
         failure = "expired backups cannot be removed"
         if makes_room and self.type != "s3":
             self.reserve.unlink(missing_ok=True)
-        self.remove_stale_locks()
-        for batch in batches(snapshots):
-            self.locking(failure, "forget", *batch)
+        self.forget(failure, snapshots)
         if makes_room:
             self.locking(failure, "prune", "--max-repack-size", "0")
         # These are the incomplete snapshots. With `--prune`, restic prunes only if it has forgotten one.
@@ -154,11 +159,6 @@ class Restic(Repository):
         self.locking(failure, "forget", "--group-by", "", *kept, "--prune")
         if snapshots:
             self.locking(failure, "prune")
-
-
-def batches(snapshots: Sequence[str]) -> Iterable[Sequence[str]]:
-    """A command line has a limited length."""
-    return (snapshots[start : start + 10_000] for start in range(0, len(snapshots), 10_000))
 
 
 def fill(file: Path, mebibytes: int) -> None:

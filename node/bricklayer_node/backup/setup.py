@@ -15,7 +15,7 @@ from .phases import need_whole
 from .repository import TEMPLATES
 from .settings import VOLATILE
 from .source import Source
-from .system import BackupError, exists, now, record, remove
+from .system import BackupError, as_line, exists, now, record, remove
 from .tasks import remove_copy
 
 
@@ -28,7 +28,7 @@ def read_repository(source: Source) -> Catalog:
         raise BackupError("the repository is gone: mount it again, or give the backup another name to start a new one")
     rows = [("now", now()), *(listing.rows() if listing else [("repository", "empty")])]
     rows += [("local",)] if repository.is_local() else []
-    return Catalog("".join("\t".join(map(str, row)) + "\n" for row in rows))
+    return Catalog("".join(map(as_line, rows)))
 
 
 def replace_config(source: Source) -> Catalog:

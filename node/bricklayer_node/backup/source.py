@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 
@@ -97,10 +97,11 @@ class Source(ABC):
         """Fails if the backup itself has found damage."""
 
     @abstractmethod
-    def mark_failed(self, entry: Entry) -> None: ...
+    def mark(self, entry: Entry, verdict: str) -> None:
+        """Records `verified` or `failed` in the repository."""
 
     @abstractmethod
-    def expire(self, catalog: Catalog, fates: Sequence[str], *, makes_room: bool) -> None:
+    def expire(self, catalog: Catalog, fates: dict[str, list[Entry]], *, makes_room: bool) -> None:
         """With `makes_room`, the repository can be full."""
 
     @abstractmethod

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import time
+from collections.abc import Iterable
 from pathlib import Path
 
 from ..commands import run
@@ -26,9 +27,13 @@ def now() -> int:
     return int(time.time())
 
 
+def as_line(row: Iterable[object]) -> str:
+    return "\t".join(map(str, row)) + "\n"
+
+
 def record(file: Path, *fields: object) -> None:
     """Stores one row. A reader treats an empty file as a missing one."""
-    replace_file(file, "\t".join(map(str, fields)) + "\n")
+    replace_file(file, as_line(fields))
 
 
 def lines_of(text: str) -> list[str]:

@@ -25,14 +25,14 @@ def expire(source: Source, *, makes_room: bool, time: int = 0) -> None:
     if exists(backup.state / "surplus") or phase(backup) == "staging":
         return
     catalog = Catalog.of(backup)
-    fates = backup.retention.fates(catalog.entries, time)
-    if makes_room and "expired" not in fates and not exists(backup.state / "expiring"):
+    fates = catalog.by_fate(backup, time)
+    if makes_room and not fates["expired"] and not exists(backup.state / "expiring"):
         return
     backup.step("removing expired backups")
     record(backup.state / "expiring", now())
     type(source)(backup).expire(catalog, fates, makes_room=makes_room)
     (backup.state / "expiring").unlink()
-    if "expired" in fates:
+    if fates["expired"]:
         refresh_catalog(backup)
 
 
@@ -79,7 +79,7 @@ def record_damage(source: Source, tested: Catalog, error: UnusableError) -> None
         return
     # If the list has changed, another node may have removed or repacked what the test has missed.
     if tested.entries == refresh_catalog(backup).entries:
-        source.mark_failed(error.entry)
+        source.mark(error.entry, "failed")
         refresh_catalog(backup)
 
 
@@ -99,9 +99,8 @@ def run_task(source: Source, task: str, *arguments: str) -> object:
     if task in ("beside", "clean"):
         remove_copy(backup)
     if task == "beside":
-        return source.restore_beside(
-            backup.scratch / "beside", find_target(backup, arguments[0]), "".join(arguments[1:])
-        )
+        time, *path = arguments
+        return source.restore_beside(backup.scratch / "beside", find_target(backup, time), "".join(path))
     if task == "stage":
         restore.stage(source, *arguments)
     if task == "finish":

@@ -41,9 +41,8 @@ class Archive:
         self.last = max((it for it in reversed(tagged) if "complete" in it), key=lambda it: it["began"], default=None)
         copies: dict[tuple[str, int], list[LogCopy]] = {}
         for tags in (it for it in tagged if "binlog" in it and it["database"] == database):
-            copy = LogCopy(
-                tags["state"] == "closed", int(tags["size"]), tags["created"], int(tags["until"]), tags["id"]
-            )
+            is_closed = tags["state"] == "closed"
+            copy = LogCopy(is_closed, int(tags["size"]), tags["created"], int(tags["until"]), tags["id"])
             copies.setdefault((tags["timeline"], int(tags["log"])), []).append(copy)
         # The longest copy of each log, by timeline and number. The others are spare.
         self.logs = {key: max(reversed(all), key=lambda it: it[:2]) for key, all in copies.items()}
@@ -78,13 +77,10 @@ class Archiver:
         return bool(self.archive.last and self.archive.last["database"] != self.database)
 
     def save(self, number: int, size: int, *, is_closed: bool, until: int = 0) -> None:
-        known, name, copy = (
-            self.archive.logs.get((self.line, number)),
-            binlog_name(number),
-            self.backup.scratch / "binlog",
-        )
+        known = self.archive.logs.get((self.line, number))
         if known and (known.is_closed or (known.size, known.is_closed) == (size, is_closed)):
             return
+        name, copy = binlog_name(number), self.backup.scratch / "binlog"
         # restic would take a failed read from a pipe for the end of the file.
         with opened(copy, os.O_WRONLY | os.O_CREAT | os.O_TRUNC) as file:
             if subprocess.call([*AS_MYSQL, "head", "-c", str(size), "--", name], stdout=file):

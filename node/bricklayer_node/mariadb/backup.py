@@ -6,14 +6,14 @@ import re
 import resource
 import signal
 import subprocess
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
 from .. import units
 from ..backup.catalog import Catalog, Listing, Target, UnusableError
 from ..backup.phases import phase
-from ..backup.restic import Restic, batches, saved_snapshot, tags_of
+from ..backup.restic import Restic, saved_snapshot, tags_of
 from ..backup.retention import Entry
 from ..backup.settings import PROGRAM, Backup
 from ..backup.source import Activity, Database
@@ -95,9 +95,7 @@ class Mariadb(Database):
         # A running job may be reading one of them.
         with suppress(BlockingIOError), locked(self.backup.run / "lock", waits=False):
             self.backup.step("removing spare copies of the binary log")
-            self.restic.remove_stale_locks()
-            for batch in batches(spare):
-                self.restic.locking("spare copies cannot be removed", "forget", *batch)
+            self.restic.forget("spare copies cannot be removed", spare)
 
     def archive_binlogs(self) -> list[str]:
         """Returns the snapshots that were spare before."""
@@ -145,26 +143,24 @@ class Mariadb(Database):
             raise BackupError(f"mariadb-backup has failed: {first_error(errors_file)}")
         return saved_snapshot(backup.log), int(re.findall(r"(\d+) bytes", read_text(size_file))[-1])
 
-    def mark(self, entry: Entry, verdict: str, opposite: str) -> None:
+    def mark(self, entry: Entry, verdict: str) -> None:
         """Only the node with the volume may take the locks of the others for stale."""
         if self.backup.is_mounted():
+            opposite = "verified" if verdict == "failed" else "failed"
             self.change_tags(entry.position, "--add", verdict, "--remove", opposite)
 
-    def mark_failed(self, entry: Entry) -> None:
-        self.mark(entry, "failed", "verified")
-
-    def expire(self, catalog: Catalog, fates: Sequence[str], *, makes_room: bool) -> None:
+    def expire(self, catalog: Catalog, fates: dict[str, list[Entry]], *, makes_room: bool) -> None:
         """The archive of a timeline begins with its oldest recent backup."""
-        recent = [it for it, fate in zip(catalog.entries, fates) if fate == "recent"]
+        recent = fates["recent"]
         first_logs = {it.timeline: int(it.used) for it in reversed(recent)}
         newest = recent[-1].timeline if recent else ""
-        expired = [it.position for it, fate in zip(catalog.entries, fates) if fate == "expired"]
+        expired = [it.position for it in fates["expired"]]
         with repository_locked(self.backup):
             archive = Archive(self.restic, catalog.source)
             for (line, number), copy in archive.logs.items():
                 if number < first_logs[line] if line in first_logs else line < newest:
                     expired.append(copy.snapshot)
-            self.restic.forget(expired + archive.spare, makes_room=makes_room)
+            self.restic.expire(expired + archive.spare, makes_room=makes_room)
             if not expired and not archive.spare:
                 self.restic.locking("unused data cannot be removed", "prune")
 
@@ -185,7 +181,7 @@ class Mariadb(Database):
             damage = " ".join(" ".join(lines[max(first - 2, 0) : first + 1]).split())
             reason = f"backup {recovery.label} has damaged tables: {damage}"
             raise UnusableError(reason, recovery.entry, read_text(recovery.server_log))
-        self.mark(recovery.entry, "verified", "failed")
+        self.mark(recovery.entry, "verified")
         return f"backup {recovery.label} and the archive restore, and all tables can be read and match their indexes"
 
     def restore_beside(self, folder: Path, target: Target, path: str) -> Path:

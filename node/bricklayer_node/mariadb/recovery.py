@@ -97,11 +97,10 @@ class Recovery:
                 # It may have been archived and deleted meanwhile.
                 self.archive = Archive(self.restic, self.database)
                 return self.fetch(number, file, 0)
+            if not copy:
+                return None
             with self.backup.log.open("wb") as log:
-                dump = copy and self.restic.start(
-                    "dump", "--no-lock", copy.snapshot, f"/{name}", stdout=output, stderr=log
-                )
-                if dump and dump.wait():
+                if self.restic.start("dump", "--no-lock", copy.snapshot, f"/{name}", stdout=output, stderr=log).wait():
                     raise BackupError(f"the archive cannot be read: {first_error(self.backup.log)}")
         return copy
 

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from ..backup.settings import Backup
 from ..backup.system import BackupError, exists, free_bytes
-from ..commands import within
+from ..commands import ends_within, within
 from ..files import age_of, read_text, sync
 from .pgbackrest import Backrest
 from .server import Server, waiting_in
@@ -39,7 +39,7 @@ class Courier:
     def upload(self, file: str) -> bool:
         if not exists(self.pushed / file) and not self.delays_stop():
             child = subprocess.Popen(Backrest(self.backup).command("archive-push", f"pg_wal/{file}"), cwd=self.data)
-            within(60, lambda: has_ended(child) or self.delays_stop(), pause=0)
+            within(60, lambda: ends_within(1, child) or self.delays_stop(), pause=0)
             child.kill()
             if child.wait() == 0:
                 self.pushed.mkdir(parents=True, exist_ok=True)
@@ -67,12 +67,6 @@ class Courier:
         for later in waiting if self.has_succeeded and has_peers else ():
             if time.monotonic() >= deadline or not self.upload(later):
                 break
-
-
-def has_ended(child: subprocess.Popen[bytes]) -> bool:
-    with suppress(subprocess.TimeoutExpired):
-        child.wait(1)
-    return child.returncode is not None
 
 
 def push(backup: Backup, path: str, *further: str) -> None:

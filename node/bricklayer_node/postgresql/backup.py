@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 
@@ -130,16 +130,13 @@ class Postgresql(Database):
         options = [f"--set={entry.label}", f"--annotation=bricklayer={verdict}"]
         self.backrest.logged("the result cannot be recorded", "annotate", *options)
 
-    def mark_failed(self, entry: Entry) -> None:
-        self.mark(entry, "failed")
-
-    def expire(self, catalog: Catalog, fates: Sequence[str], *, makes_room: bool) -> None:
+    def expire(self, catalog: Catalog, fates: dict[str, list[Entry]], *, makes_room: bool) -> None:
         # `expire` writes before it deletes, so it fails in a full repository. It forgets a backup without a manifest.
-        for label in reversed([it.label for it, fate in zip(catalog.entries, fates) if fate == "expired"]):
+        for label in (it.label for it in reversed(fates["expired"])):
             folder, failure = f"backup/{self.backup.name}/{label}", f"backup {label} cannot be removed"
             self.backrest.logged(failure, "repo-rm", f"{folder}/backup.manifest")
             self.backrest.logged(failure, "repo-rm", "--recurse", folder)
-        recent = sum(it.type == "full" and fate == "recent" for it, fate in zip(catalog.entries, fates))
+        recent = sum(it.type == "full" for it in fates["recent"])
         options = [f"--repo1-retention-archive={recent or 1}", "--repo1-retention-full-type=count"]
         self.backrest.logged("expired backups cannot be removed", "expire", *options, "--repo1-retention-full=9999999")
 
@@ -178,10 +175,8 @@ class Postgresql(Database):
         copy, limit = self.recover("recovery", folder, target), "so it can only be restored with --beside, or by hand"
         if names_in(copy.data / "pg_tblspc"):
             raise BackupError(f"the database has tablespaces, {limit}")
-        if read_text(self.data / PREDECESSORS) and read_text(self.data / "PG_VERSION").strip() not in (
-            "",
-            copy.version(),
-        ):
+        version = read_text(self.data / "PG_VERSION").strip()
+        if read_text(self.data / PREDECESSORS) and version not in ("", copy.version()):
             raise BackupError(f"the backup is from another version of PostgreSQL, {limit}")
         copy.stop()
         if not re.search("state: *shut down$", copy.control_data(), re.MULTILINE):

@@ -5,14 +5,13 @@ from __future__ import annotations
 import json
 import re
 import subprocess
-from contextlib import suppress
 from typing import Any
 
 from ..backup.catalog import Listing
 from ..backup.repository import Repository
 from ..backup.retention import Entry
 from ..backup.system import BackupError, lines_of
-from ..commands import Word, run, try_run
+from ..commands import Word, ends_within, run, try_run
 from ..files import age_of, read_text
 from .server import AS_POSTGRES, SOCKETS, Server
 
@@ -89,10 +88,8 @@ class Backrest(Repository):
     def queued(self, failure: str, *arguments: Word) -> None:
         """For a command that waits for the archive. It waits while the queue moves."""
         child = self.start("--archive-timeout=86400", *arguments)
-        while child.poll() is None:
-            with suppress(subprocess.TimeoutExpired):
-                child.wait(5)
-            if child.poll() is None and self.is_waiting_in_vain():
+        while not ends_within(5, child):
+            if self.is_waiting_in_vain():
                 child.terminate()
                 child.wait()
                 raise BackupError(f"{failure}: the database does not archive its changes; see its log")

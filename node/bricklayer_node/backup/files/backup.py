@@ -5,7 +5,7 @@ from __future__ import annotations
 import calendar
 import os
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -122,18 +122,15 @@ class Files(Source):
         self.restic.locking("the first pass cannot be removed", "forget", draft.id)
         return snapshot
 
-    def change_tags(self, entry: Entry, *options: str) -> None:
+    def mark(self, entry: Entry, verdict: str) -> None:
         """A new tag changes the ID of a snapshot, so only a failure and the next success get one."""
         if self.backup.is_mounted():
             self.restic.remove_stale_locks()
-            self.restic.locking("the result cannot be recorded", "tag", *options, entry.label)
+            removal = ["--remove", "failed"] if verdict == "verified" else []
+            self.restic.locking("the result cannot be recorded", "tag", *removal, "--add", verdict, entry.label)
 
-    def mark_failed(self, entry: Entry) -> None:
-        self.change_tags(entry, "--add", "failed")
-
-    def expire(self, catalog: Catalog, fates: Sequence[str], *, makes_room: bool) -> None:
-        expired = [it.label for it, fate in zip(catalog.entries, fates) if fate == "expired"]
-        self.restic.forget(expired, makes_room=makes_room)
+    def expire(self, catalog: Catalog, fates: dict[str, list[Entry]], *, makes_room: bool) -> None:
+        self.restic.expire([it.label for it in fates["expired"]], makes_room=makes_room)
 
     def verify(self, folder: Path, target: Target) -> str:
         """restic checks the hash of everything that it reads."""
@@ -146,7 +143,7 @@ class Files(Source):
         except BackupError as error:
             raise UnusableError(str(error), entry) from None
         if Catalog.of(self.backup).good:
-            self.change_tags(entry, "--remove", "failed", "--add", "verified")
+            self.mark(entry, "verified")
             entry = refresh_catalog(self.backup).last or entry
         return f"backup {entry.label} restores, and the repository is consistent"
 
