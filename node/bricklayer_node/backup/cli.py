@@ -1,7 +1,5 @@
 """backup NAME COMMAND [ARGUMENT]...: `README.md` describes the commands."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Runs a task in a unit, so that it outlasts the connection, and records its result. One runs at a time."""
 
-from __future__ import annotations
-
 import subprocess
 from contextlib import suppress
 

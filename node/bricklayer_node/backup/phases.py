@@ -3,8 +3,6 @@
 staging → staged → clearing → filling → swapped      and back:      unfilling → unclearing → returned
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from ..files import replace_file, sync

@@ -1,7 +1,5 @@
 """The state of a backup on this node, in the lines of `README.md`. It does not access the repository."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import re

@@ -1,7 +1,5 @@
 """Restores next to the data in use, and exchanges the two. `phases.py` has the order."""
 
-from __future__ import annotations
-
 import time
 
 from ..commands import PROGRAMS, CommandError, run

@@ -1,7 +1,5 @@
 """Connects a node to a repository, creates that, and removes a backup from the node."""
 
-from __future__ import annotations
-
 import grp
 import os
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The errors of a backup, and the handling of files that all its parts use."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """The work of a job. It has a process of its own, so that the job records any end."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from .. import units

@@ -3,8 +3,6 @@
 The repository shows whether a backup is due. So one that a failover has interrupted is repeated, and no other.
 """
 
-from __future__ import annotations
-
 from contextlib import ExitStack
 
 from ..files import age_of, locked, read_text

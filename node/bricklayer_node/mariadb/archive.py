@@ -1,7 +1,5 @@
 """Archives the binary logs. Each run compares them with the repository, so a failover needs no state."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The database of a service, as a backup sees it. `src/features/mariadb/README.md` describes its files."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

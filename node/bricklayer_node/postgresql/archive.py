@@ -1,7 +1,5 @@
 """The `archive_command` and the `restore_command`. PostgreSQL runs them as its own user."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re

@@ -1,7 +1,5 @@
 """Restores a backup, and replays the archive on it."""
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Sequence

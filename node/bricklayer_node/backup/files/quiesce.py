@@ -1,7 +1,5 @@
 """Makes the files consistent for a backup: runs the user's command, and stops the programs of the service."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Makes a snapshot of the files, while programs change them."""
 
-from __future__ import annotations
-
 import os
 import re
 import time
