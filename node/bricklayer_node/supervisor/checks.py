@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import json
 import os
-import subprocess
 import time
 from contextlib import suppress
 
-from ..commands import own_program, try_run
+from ..cib import cib_checksum
+from ..commands import try_run
 from ..mounts import mounts
 from .cluster import ANSWER_SECONDS, started_resources
-from .probes import NO_ANSWER, NOTES, Check, read_checks
+from .probes import NO_ANSWER, NOTES, Check, Prober, read_checks
 from .storage_clock import StorageClock
 
 CHECK_INTERVAL = 5
@@ -27,7 +27,7 @@ class CheckedResource:
     def __init__(self, check: Check) -> None:
         self.check = check
         self.clock = StorageClock(mounted_volumes, 0, 0)
-        self.child: subprocess.Popen[str] | None = None
+        self.child: Prober | None = None
         self.next_probe = 0.0
         self.failure = ""
         self.has_passed = False
@@ -57,13 +57,12 @@ class CheckedResource:
         if self.run != self.current_run():
             self.await_start()
         seconds = self.clock.tick() if self.failure else 0
-        if self.child and self.child.poll() is not None:
-            result, _, reason = self.child.communicate()[0].strip().partition("\t")
+        if self.child and (answer := self.child.result()) is not None:
+            result, _, reason = answer.partition("\t")
             self.child, self.next_probe = None, time.monotonic() + CHECK_INTERVAL
             self.record(result, reason, seconds)
         elif not self.child and time.monotonic() >= self.next_probe:
-            command = [*own_program("supervisor"), "probe", self.check.resource]
-            self.child = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
+            self.child = Prober(self.check)
 
     def record(self, result: str, reason: str, seconds: float) -> None:
         check = self.check
@@ -99,6 +98,7 @@ class Checks:
     def __init__(self) -> None:
         self.resources: dict[str, CheckedResource] = {}
         self.started: dict[tuple[str, str], bool] | None = None
+        self.checksum: int | None = None
 
     def refresh(self) -> None:
         known, self.resources = self.resources, {}
@@ -106,7 +106,9 @@ class Checks:
             self.resources[name] = (
                 known[name] if name in known and known[name].check == check else CheckedResource(check)
             )
-        self.started = started_resources() if self.resources else None
+        checksum = cib_checksum() if self.resources else None
+        if checksum != self.checksum or self.started is None:
+            self.checksum, self.started = checksum, None if checksum is None else started_resources()
 
     def tick(self, second: int) -> None:
         if second % CHECK_INTERVAL == 0:

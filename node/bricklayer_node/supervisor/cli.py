@@ -15,7 +15,7 @@ from .cluster import delay_shutdown, is_managed
 from .logs import limit_logs
 from .memory import protect, protect_daemons
 from .postgresql import Server, postmasters
-from .probes import probe
+from .probes import probe, read_checks
 from .process import Process, kill_tree
 
 
@@ -61,7 +61,7 @@ def main(command: str, *arguments: str) -> None:
     commands: dict[str, Callable[..., None]] = {
         "run": run,
         "delay-shutdown": delay_shutdown,
-        "probe": probe,
+        "probe": lambda resource: print(probe(read_checks()[resource])),
         "limit-logs": limit_logs,
     }
     commands[command](*arguments)

@@ -8,8 +8,9 @@ import signal
 import socket
 import subprocess
 from contextlib import suppress
+from importlib import import_module
 from pathlib import Path
-from typing import NamedTuple, NoReturn
+from typing import ClassVar, NamedTuple, NoReturn
 from urllib.parse import urlsplit
 
 from ..commands import one_line
@@ -55,7 +56,7 @@ def probe_tcp(host: str, port: str) -> None:
 
 
 def probe_http(address: str) -> None:
-    # The daemon itself would keep these large modules in memory.
+    # Only a node with such a check keeps these large modules in memory.
     import http.client
     import ssl
 
@@ -74,6 +75,11 @@ def probe_http(address: str) -> None:
         raise ProbeError(f"no valid HTTP: {error}") from None
     if response.status >= 400:
         raise ProbeError(f"HTTP {response.status} {response.reason}")
+    # An unread page would reset the connection, which wakes each lockstep daemon. But a page may never end.
+    signal.setitimer(signal.ITIMER_REAL, 0.3)
+    with suppress(ProbeError, OSError, http.client.HTTPException):
+        response.read(1 << 20)
+        signal.alarm(0)
 
 
 def probe_command(*command: str) -> None:
@@ -96,9 +102,8 @@ def give_up(*_: object) -> NoReturn:
     raise ProbeError(NO_ANSWER)
 
 
-def probe(resource: str) -> None:
-    """Prints `passed`, or `failed` or `overdue` with the reason. The daemon decides when a check is overdue."""
-    check = read_checks()[resource]
+def probe(check: Check) -> str:
+    """Returns `passed`, or `failed` or `overdue` with the reason. The daemon decides when a check is overdue."""
     signal.signal(signal.SIGALRM, give_up)
     signal.alarm(ANSWER_SECONDS)
     try:
@@ -112,6 +117,35 @@ def probe(resource: str) -> None:
         is_overdue = False
         with suppress(FileNotFoundError):
             is_overdue = check.note("overdue").read_text() == json.dumps(check)
-        print("overdue" if is_overdue else "failed", one_line(error), sep="\t")
-    else:
-        print("passed\t-")
+        return f"{'overdue' if is_overdue else 'failed'}\t{one_line(error)}"
+    finally:
+        signal.alarm(0)
+    return "passed\t-"
+
+
+class Prober:
+    """A child that runs one probe. A fork costs much less than a new start of Python."""
+
+    running: ClassVar[list[Prober]] = []
+
+    def __init__(self, check: Check) -> None:
+        # Otherwise, each child would load them.
+        for module in ("encodings.idna", *(("http.client", "ssl") if check.kind == "http" else ())):
+            import_module(module)
+        self.answer: str | None = None
+        self.output = os.memfd_create("answer")
+        self.pid = os.fork()
+        if not self.pid:
+            try:
+                os.write(self.output, probe(check).encode())
+            finally:
+                os._exit(0)
+        self.running.append(self)
+
+    def result(self) -> str | None:
+        """`None` while it runs. This also waits for the children whose answer no longer matters."""
+        for ended in [it for it in self.running if os.waitpid(it.pid, os.WNOHANG)[0]]:
+            self.running.remove(ended)
+            ended.answer = os.pread(ended.output, 4096, 0).decode()
+            os.close(ended.output)
+        return self.answer

@@ -5,6 +5,7 @@ mod agent;
 mod cases;
 mod disk;
 mod node;
+mod rest;
 
 use bricklayer::lockstep_program::{AGENT_SCRIPT, SCRIPT};
 use bricklayer::model::Script;

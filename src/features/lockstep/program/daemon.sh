@@ -30,20 +30,27 @@ keep_volfile() {
 check_rarely() {
   if [ "$now_ms" -lt "$next_check" ]; then return; fi
   next_check=$((now_ms + 10000))
-  mkdir -p -- "$cgroups/$group"
+  [ -d "$cgroups/$group" ] || mkdir -p -- "$cgroups/$group"
   read_addresses
   watch_clock
   has_firewall || firewall=
   if $inherited; then share_volfile; fi
-  # The record of an earlier release is too short to be overwritten on a full disk.
+  note_watch
+  if is_disk_stalled; then return; fi
+  # On a disk with room, the ballast has nothing to free.
+  if ! $calm || [ "$now_ms" -ge "$disk_check_at" ]; then
+    (keep_ballast &)
+    pad_record
+  fi
+  check_disk_rarely
+  if may_have_leftovers; then (exec_tasks find-leftovers &); fi
+}
+
+# pad_record: the record of an earlier release is too short to be overwritten on a full disk.
+pad_record() {
   if [ -e "$stored/record" ] && ! is_one_sector "$stored/record"; then
     store "$stored/record" "$(cat "$stored/record")"
   fi
-  note_watch
-  if is_disk_stalled; then return; fi
-  (keep_ballast &)
-  check_disk_rarely
-  if may_have_leftovers; then (exec_tasks find-leftovers &); fi
 }
 
 # An unclean replica gets a resync anyway. A result that arrives during that resync would cause a second one.
@@ -82,9 +89,9 @@ keep_alive() {
 
 # round: sets acted, to whether an action has succeeded, and calm, to whether the next round can wait for an event.
 round() {
-  note_signs
-  acted=false calm=false
+  acted=false calm=false was_watched=false
   read_clock
+  if is_watched; then was_watched=true; fi
   read_volume || return
   beat
   check_rarely
@@ -110,6 +117,7 @@ round() {
   keep_generation
   keep_alive
   if is_calm; then calm=true; fi
+  keep_sentinel
   if [ "$action" = wait ]; then return; fi
   if [ "$action" != "$last_action" ]; then
     echo "$action: epoch $epoch, current $holder, bricks $brick/$peer_brick, links $link/$peer_link, peer $peer," \
@@ -129,10 +137,10 @@ run_protocol() {
   next_check=0 quick_until=0 woken=false inherited=false permanent_for='' next_beat=0 asking_since=0 trim_at=0
   probed_at=0 probed_for='' announce_at=0 rewound=false has_lost_disk=false was_member=false old_fencing=''
   proposal=- peer_proposal=- confirmation=- syncer='' syncing_for=- propose_at=0 behind=false peer_behind=false
-  brick_pids='' fencer='' calm=false doubts_ports=false checkpoints=false indexed=false was_failing=false
+  brick_pids='' calm=false doubts_ports=false checkpoints=false indexed=false was_failing=false
   hold_runtime
   mkdir -p -- "$volatile/defects" && forget_healer || exit
-  trap 'woken=true' USR1
+  trap wake USR1
   echo "$$" >"$volatile/pid"
   sync_stored
   load_identity

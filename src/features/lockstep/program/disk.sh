@@ -44,19 +44,12 @@ print_defects() {
 }
 
 read_logs() {
-  : >"$volatile/logs.time"
   logs=$(stat -c '%i %s %n' -- "$brick_logs"/*.log "$brick_logs"/*.log.1 2>/dev/null)
   if [ "$logs" = "${known_logs-}" ]; then return; fi
   if known_logs=$(cat -- "$volatile/logs" 2>/dev/null); then
     for defect in $(print_log_news "$known_logs" "$logs" | print_defects); do : >"$volatile/defects/$defect"; done
   fi
   put logs "$logs" && known_logs=$logs
-}
-
-has_log_news() {
-  # shellcheck disable=SC3013 # every shell has it
-  for file in "$brick_logs"/*.log; do [ ! "$file" -nt "$volatile/logs.time" ] || return 0; done
-  return 1
 }
 
 # reserve_logs: a brick must be able to log an error on a full root disk too.

@@ -24,17 +24,29 @@ read_volume() {
 
 # resolve SIDE HOST: keeps the addresses that were found last, because a name server may fail together with the peer.
 resolve() {
-  timeout 8 getent ahosts "$2" | sed -n 's/  *STREAM.*//p' >"$volatile/$1.new" && [ -s "$volatile/$1.new" ] &&
-    mv -f -- "$volatile/$1.new" "$volatile/$1.$2"
+  found=''
+  while read -r address kind _; do [ "$kind" != STREAM ] || found=${found:+$found }$address; done <<ADDRESSES
+$(exec timeout 8 getent ahosts "$2")
+ADDRESSES
+  [ -z "$found" ] || [ "$found" = "$addresses" ] || put "$1.$2" "$found"
 }
 
-# print_addresses SIDE HOST: waits for a name server only if it has never answered.
-print_addresses() {
-  if [ -e "$volatile/$1.$2" ]; then (resolve "$@" >/dev/null &); else resolve "$@"; fi && cat -- "$volatile/$1.$2"
+# look_up SIDE HOST: sets addresses. It waits for a name server only if that has never answered.
+look_up() {
+  addresses=''
+  if load_addresses "$@"; then (resolve "$@" >/dev/null &); else resolve "$@" && load_addresses "$@"; fi
 }
+
+# An earlier release wrote a line for each address.
+load_addresses() {
+  while read -r address; do addresses=${addresses:+$addresses }$address; done <"$volatile/$1.$2"
+} 2>/dev/null
 
 read_addresses() {
-  own_addresses=$(print_addresses own "$own_host") peer_addresses=$(print_addresses peer "$peer_host")
+  look_up own "$own_host"
+  own_addresses=$addresses
+  look_up peer "$peer_host"
+  peer_addresses=$addresses
 }
 
 is_stopped() { read -r _ _ process_state _ <"/proc/$1/stat" && [ "$process_state" = T ]; }

@@ -6,7 +6,6 @@
 judge_links() {
   client_sockets 'dport != 24007' -i state established | awk -v own=" $own_addresses " -v sets="$sets" '
     function verdict(side) { return silent[side] ? "silent" : open[side] < sets ? "closed" : "ok" }
-    BEGIN { gsub(/\n/, " ", own) }
     /^[^ \t]/ {
       address = $4
       gsub(/^\[|\]?:[0-9]+$/, "", address)

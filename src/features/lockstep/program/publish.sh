@@ -14,6 +14,12 @@ publish() {
   keep_permanent_gate
 }
 
+# is_published: whether Pacemaker has taken all of that.
+is_published() {
+  [ -n "$started" ] && [ "$report $open $run.$client" = "$published_report $published_gate $permanent_for" ] &&
+    ! { $has_failed_start && [ -e "$volatile/disturbed" ] && $gate; }
+}
+
 # Pacemaker loses the gate for a moment if its attribute daemon crashes, and would stop the service. So the node with
 # the client also has a permanent attribute, which counts while the other one is missing.
 keep_permanent_gate() {
