@@ -87,24 +87,26 @@ class Sentinel(InFolder):
             "a stopped brick": lambda: child.send_signal(signal.SIGSTOP),
         }
         for name, cause in faults.items():
-            before = list(map(sentinel.look, signs))
+            before = list(map(sentinel.poll, signs))
             Path("state.new").touch()
-            self.assertEqual(list(map(sentinel.look, signs)), before)
+            self.assertEqual(list(map(sentinel.poll, signs)), before)
             cause()
-            self.assertTrue(within(30, lambda before=before: list(map(sentinel.look, signs)) != before), name)
+            self.assertTrue(within(30, lambda before=before: list(map(sentinel.poll, signs)) != before), name)
 
-    def test_it_beats_only_for_a_daemon_that_dozes(self):
+    def test_only_an_idle_daemon_gets_signals_and_heartbeats(self):
+        stopped = Mock(return_value=False)
+        self.replace(sentinel, uptime_ms=lambda: 5000, is_stopped=stopped)
+        watcher = sentinel.Sentinel([iter(range(9)).__next__])
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd, patch.dict(os.environ, NOTIFY_SOCKET="s"):
             systemd.bind("s")
-            for text in ("", "4000\n"):
-                Path("dozing").write_text(text)
-                sentinel.beat(5000)
-            Path("dozing").write_text("6000\n")
-            with patch.object(sentinel, "is_stopped", return_value=True):
-                sentinel.beat(5000)
-            self.assertFalse(Path("heartbeat").exists())
-            sentinel.beat(5000)
+            for until, is_stopped, signals in (("", False, 0), ("4000", False, 0), ("6000", True, 0), ("6000", False, 1)):
+                Path("idle").write_text(until)
+                stopped.return_value = is_stopped
+                with patch.object(os, "kill") as kill:
+                    watcher.poll_all()
+                self.assertEqual((kill.call_count, Path("heartbeat").exists()), (signals, bool(signals)))
             self.assertEqual((Path("heartbeat").read_text(), systemd.recv(99)), ("5\n", b"WATCHDOG=1"))
+        self.assertEqual(Path("sentinel").read_text().split(), [str(os.getpid()), "4", "5000"])
 
 
 class Supervisor(InFolder):
@@ -113,16 +115,18 @@ class Supervisor(InFolder):
 
     def test_a_probe_has_a_result_and_leaves_no_zombie(self):
         abandoned, prober = Prober(self.check("pass")), Prober(self.check("exit('no')"))
-        while prober.result() is None or Prober.running:
+        while Prober.running:
+            Prober.collect_answers()
             time.sleep(0.01)
-        self.assertRegex(prober.result(), "^failed\t.* has exited with 1: no$")
+        self.assertRegex(prober.answer, "^failed\t.* has exited with 1: no$")
         self.assertFalse(Path(f"/proc/{abandoned.pid}").exists())
 
     def test_pacemaker_is_asked_after_a_change_and_after_a_failure(self):
-        checksum, query = Mock(side_effect=[1, 1, 1, 2, None]), Mock(side_effect=[None, {}, {("web", "a"): True}])
+        checksum = Mock(side_effect=[1, 1, 1, 2, None])
+        query = Mock(side_effect=[None, {}, {("web", "a"): True}, {("web", "b"): True}])
         self.replace(checks, cib_checksum=checksum, started_resources=query, read_checks=lambda: {"web": self.check("")})
         state, answers = checks.Checks(), []
         for _ in range(5):
             state.refresh()
             answers.append(state.started)
-        self.assertEqual(answers, [None, {}, {}, {("web", "a"): True}, None])
+        self.assertEqual(answers, [None, {}, {}, {("web", "a"): True}, {("web", "b"): True}])

@@ -1,6 +1,6 @@
 """sentinel VOLUME GROUP PEER PIDS BRICKS: signals the lockstep daemon when one of its facts may have changed.
 
-The daemon dozes meanwhile; see `rest.sh`. Each source of a fact needs a sign here. A needless signal costs one round.
+The daemon idles meanwhile; see `rest.sh`. Each source of a fact needs a sign here. A needless signal costs one round.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ def version(path: str) -> object:
 
 
 def versions(folder: str) -> object:
-    return {name: version(f"{folder}/{name}") for name in os.listdir(folder)}
+    return {name: poll(partial(version, f"{folder}/{name}")) for name in os.listdir(folder)}
 
 
 def names(folder: str) -> object:
@@ -74,7 +74,7 @@ def firewall() -> object:
 
 
 def list_signs(volume: str, group: str, peer: str, pids: str, bricks: str) -> Iterator[Callable[[], object]]:
-    yield from (cib_checksum, firewall, partial(network, peer))
+    yield from (firewall, partial(network, peer))
     yield from (partial(is_stopped, pid) for pid in pids.split())
     yield from (partial(brick, path) for path in bricks.split())
     yield from (partial(read, file) for file in (f"{group}/cgroup.procs", "/proc/mounts", "guests"))
@@ -82,36 +82,60 @@ def list_signs(volume: str, group: str, peer: str, pids: str, bricks: str) -> It
     yield from (partial(versions, it) for it in ("/var/log/glusterfs/bricks", f"/var/lib/bricklayer/lockstep/{volume}"))
     for transport in ("tcp", "unix"):
         yield partial(version, f"/var/lib/glusterd/vols/{volume}/trusted-{volume}.{transport}-fuse.vol")
+    # It can take long, so it comes last.
+    yield cib_checksum
 
 
-def look(sign: Callable[[], object]) -> object:
+def poll(sign: Callable[[], object]) -> object:
     try:
         return sign()
     except OSError as error:
         return error.errno
 
 
-def beat(now_ms: int) -> None:
-    """Only for a daemon that dozes. One that hangs must miss its heartbeat."""
-    with suppress(OSError, ValueError, KeyError):
-        if now_ms < int(read("dozing")) and not is_stopped(os.getppid()):
-            write("heartbeat", f"{now_ms // 1000}\n")
-            address = os.environ["NOTIFY_SOCKET"]
-            with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
-                systemd.sendto(b"WATCHDOG=1", socket.MSG_DONTWAIT, address.replace("@", "\0", address[0] == "@"))
+def uptime_ms() -> int:
+    return int(float(read("/proc/uptime").split()[0]) * 1000)
 
 
-def watch(signs: list[Callable[[], object]]) -> None:
-    daemon, known = os.getppid(), None
-    while os.getppid() == daemon:
-        seen = list(map(look, signs))
-        if known not in (None, seen):
-            os.kill(daemon, signal.SIGUSR1)
-        known, now_ms = seen, int(float(read("/proc/uptime").split()[0]) * 1000)
-        write("sentinel", f"{os.getpid():10} {now_ms:15}\n")
-        beat(now_ms)
-        time.sleep(PAUSE_SECONDS)
+def is_idle(daemon: int) -> bool:
+    """Only then does the daemon get a signal, which bash mishandles in a command substitution, or a heartbeat."""
+    with suppress(OSError, ValueError):
+        return uptime_ms() < int(read("idle")) and not is_stopped(daemon)
+    return False
+
+
+def beat() -> None:
+    write("heartbeat", f"{uptime_ms() // 1000}\n")
+    with suppress(OSError, KeyError), socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
+        address = os.environ["NOTIFY_SOCKET"]
+        systemd.sendto(b"WATCHDOG=1", socket.MSG_DONTWAIT, address.replace("@", "\0", address[0] == "@"))
+
+
+class Sentinel:
+    def __init__(self, signs: list[Callable[[], object]]) -> None:
+        self.daemon, self.changes = os.getppid(), 0
+        self.values = {sign: poll(sign) for sign in signs}
+
+    def report(self) -> None:
+        write("sentinel", f"{os.getpid():10} {self.changes:15} {uptime_ms():15}\n")
+
+    def poll_all(self) -> None:
+        for sign, known in self.values.items():
+            self.values[sign] = poll(sign)
+            if self.values[sign] != known:
+                self.changes += 1
+                # The daemon writes `idle` before it reads the count. So it gets the new count or the signal.
+                self.report()
+                if is_idle(self.daemon):
+                    os.kill(self.daemon, signal.SIGUSR1)
+        self.report()
+        if is_idle(self.daemon):
+            beat()
 
 
 if __name__ == "__main__":
-    watch(list(list_signs(*sys.argv[1:])))
+    sentinel = Sentinel(list(list_signs(*sys.argv[1:])))
+    sentinel.report()
+    while os.getppid() == sentinel.daemon:
+        time.sleep(PAUSE_SECONDS)
+        sentinel.poll_all()

@@ -57,8 +57,8 @@ class CheckedResource:
         if self.run != self.current_run():
             self.await_start()
         seconds = self.clock.tick() if self.failure else 0
-        if self.child and (answer := self.child.result()) is not None:
-            result, _, reason = answer.partition("\t")
+        if self.child and self.child.answer is not None:
+            result, _, reason = self.child.answer.partition("\t")
             self.child, self.next_probe = None, time.monotonic() + CHECK_INTERVAL
             self.record(result, reason, seconds)
         elif not self.child and time.monotonic() >= self.next_probe:
@@ -107,12 +107,13 @@ class Checks:
                 known[name] if name in known and known[name].check == check else CheckedResource(check)
             )
         checksum = cib_checksum() if self.resources else None
-        if checksum != self.checksum or self.started is None:
-            self.checksum, self.started = checksum, None if checksum is None else started_resources()
+        if checksum is None or checksum != self.checksum or self.started is None:
+            self.checksum, self.started = checksum, started_resources() if self.resources else None
 
     def tick(self, second: int) -> None:
         if second % CHECK_INTERVAL == 0:
             self.refresh()
+        Prober.collect_answers()
         for name, resource in self.resources.items():
             if self.started is None:
                 resource.forget_failure()

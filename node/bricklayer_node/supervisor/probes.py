@@ -7,6 +7,7 @@ import os
 import signal
 import socket
 import subprocess
+import traceback
 from contextlib import suppress
 from importlib import import_module
 from pathlib import Path
@@ -138,14 +139,15 @@ class Prober:
         if not self.pid:
             try:
                 os.write(self.output, probe(check).encode())
+            except Exception:
+                traceback.print_exc()
             finally:
                 os._exit(0)
         self.running.append(self)
 
-    def result(self) -> str | None:
-        """`None` while it runs. This also waits for the children whose answer no longer matters."""
-        for ended in [it for it in self.running if os.waitpid(it.pid, os.WNOHANG)[0]]:
-            self.running.remove(ended)
+    @classmethod
+    def collect_answers(cls) -> None:
+        for ended in [it for it in cls.running if os.waitpid(it.pid, os.WNOHANG)[0]]:
+            cls.running.remove(ended)
             ended.answer = os.pread(ended.output, 4096, 0).decode()
             os.close(ended.output)
-        return self.answer

@@ -89,9 +89,8 @@ keep_alive() {
 
 # round: sets acted, to whether an action has succeeded, and calm, to whether the next round can wait for an event.
 round() {
-  acted=false calm=false was_watched=false
-  read_clock
-  if is_watched; then was_watched=true; fi
+  note_changes
+  acted=false calm=false has_volfile=true
   read_volume || return
   beat
   check_rarely
@@ -103,7 +102,7 @@ round() {
   if [ -z "$replica" ]; then return; fi
   keep_firewall
   keep_own_glusterd
-  keep_volfile
+  keep_volfile || has_volfile=false
   end_stranded_client
   end_stranded_requests
   decide

@@ -14,7 +14,7 @@ publish() {
   keep_permanent_gate
 }
 
-# is_published: whether Pacemaker has taken all of that.
+# is_published: whether Pacemaker has the report and both gates, and no failed start is left to clear.
 is_published() {
   [ -n "$started" ] && [ "$report $open $run.$client" = "$published_report $published_gate $permanent_for" ] &&
     ! { $has_failed_start && [ -e "$volatile/disturbed" ] && $gate; }
