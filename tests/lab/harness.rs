@@ -391,7 +391,7 @@ impl Lab {
 }
 
 /// The program under test. With an earlier release, a new test can show that it detects the old behaviour.
-fn binary() -> String {
+pub fn binary() -> String {
     std::env::var("BRICKLAYER_LAB_BINARY").unwrap_or_else(|_| env!("CARGO_BIN_EXE_bricklayer").to_owned())
 }
 

@@ -1,6 +1,8 @@
 //! Tests that this version takes over a cluster that a release has deployed, under load and without a restart, and
 //! that two replicas lose rows without lockstep. `tests/soak/upgrade` builds the release and runs this.
 
+mod all_services;
+
 use std::path::PathBuf;
 use std::thread::sleep;
 use std::time::Duration;
