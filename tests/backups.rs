@@ -236,9 +236,18 @@ fn neither_missing_lines_nor_state_absent_delete_a_backup_or_restart_the_databas
 #[test]
 fn a_first_backup_or_verification_that_never_ends_becomes_overdue() {
     let cluster = Quickstart::deploy(&BACKUP.replace("db,", "db, verify: daily,"));
-    cluster.change(|world| world["backups"]["repositories"][REPOSITORY]["backups"] = json!([]));
+    // At each full minute of the simulated clock, the timer completes the jobs that are due.
+    let undo_jobs = |world: &mut Value| {
+        world["clockMs"] = world["clockMs"].as_u64().unwrap().next_multiple_of(60_000).into();
+        world["backups"]["repositories"][REPOSITORY]["backups"] = json!([]);
+        for node in world["nodes"].as_object_mut().unwrap().values_mut() {
+            node["files"].as_object_mut().unwrap().remove("/var/lib/bricklayer/backups/nightly/verified");
+        }
+    };
+    cluster.change(undo_jobs);
     cluster.run("status", 0, &["the first backup is not complete yet"]);
     let since = "/var/lib/bricklayer/backups/nightly/since";
+    cluster.change(undo_jobs);
     cluster.change(|world| world["nodes"]["node01"]["files"][since]["text"] = "1".into());
     cluster.run("status", 2, &["it is overdue; none was completed since 1970", "its verification is overdue"]);
 }
