@@ -35,6 +35,14 @@ fn nodes_with(output: &str, words: &str) -> Vec<String> {
     steps.filter(|step| step[1..].join(" ").starts_with(words)).map(|step| step[0].to_owned()).collect()
 }
 
+/// Stops a run during the update of node02, which takes 30 s. The steps before it take a varying time.
+fn during_an_update() -> tempfile::TempDir {
+    let folder = deployed();
+    let run = || run_quickstart(folder.path(), 2, &UPDATE_FOR_7_SECONDS);
+    assert!((0..20).any(|_| run().contains("the update to end on node02")));
+    folder
+}
+
 #[test]
 fn the_active_node_is_updated_last_and_only_after_a_confirmation() {
     let folder = deployed();
@@ -97,10 +105,8 @@ fn a_failed_update_leaves_its_node_drained_and_the_others_alone() {
 
 #[test]
 fn an_update_that_a_power_cut_interrupts_is_repeated() {
-    let folder = deployed();
+    let folder = during_an_update();
     let bricklayer = |code: i32, args: &[&str]| run_quickstart(folder.path(), code, args);
-    let output = bricklayer(2, &["node", "update", "--yes", "--run", "true", "--timeout", "20s"]);
-    assert!(output.contains("the update to end on node02"), "{output}");
     bricklayer(0, &["simulate", "cut", "node02"]);
     bricklayer(0, &["simulate", "boot", "node02"]);
     let output = bricklayer(0, &["node", "update", "--yes", "--run", "true"]);
@@ -109,10 +115,9 @@ fn an_update_that_a_power_cut_interrupts_is_repeated() {
 
 #[test]
 fn a_cluster_that_is_no_longer_healthy_stops_the_run() {
-    let folder = deployed();
+    let folder = during_an_update();
     let bricklayer = |code: i32, args: &[&str]| run_quickstart(folder.path(), code, args);
     let update = ["node", "update", "--yes", "--run", "true"];
-    bricklayer(2, &[&update[..], &["--timeout", "20s"]].concat());
     let file = folder.path().join("quickstart/world.json");
     let mut world: Value = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
     world["fenceModes"] = json!({"hypervisor": "fails"});
