@@ -72,6 +72,7 @@ impl Quickstart {
 const REPOSITORY: &str = "/mnt/nas/quickstart/nightly";
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn a_running_database_is_restarted_for_its_first_backup_only_if_that_is_allowed() {
     let cluster = Quickstart::deploy("");
     cluster.run("status", 0, &["the database of service db has no backup"]);
@@ -88,6 +89,7 @@ fn a_running_database_is_restarted_for_its_first_backup_only_if_that_is_allowed(
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn a_scheduled_backup_runs_once_also_across_a_failover() {
     let cluster = Quickstart::deploy(&BACKUP.replace("db,", "db, schedule: hourly, verify: daily,"));
     cluster.run("simulate pass 50m", 0, &[]);
@@ -180,6 +182,7 @@ fn a_disabled_service_is_restored_and_started() {
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn new_machines_never_back_up_over_the_old_database_and_get_it_back() {
     let old = Quickstart::deploy(BACKUP).world()["backups"].clone();
     let cluster = Quickstart::deploy("");
@@ -253,6 +256,7 @@ fn a_first_backup_or_verification_that_never_ends_becomes_overdue() {
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn a_restore_of_files_spares_a_repository_and_is_a_problem_while_files_are_missing() {
     let cluster = Quickstart::deploy("");
     let spec = include_str!("../specs/quickstart.yaml")
@@ -290,6 +294,7 @@ fn the_time_and_the_id_of_a_listed_backup_select_it() {
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn a_change_shows_the_backups_that_expire_or_stay_behind() {
     let keeping = |keep: &str| BACKUP.replace("db,", &format!("db, keep: {keep},"));
     let cluster = Quickstart::deploy(&keeping("1y"));
@@ -307,6 +312,7 @@ fn a_change_shows_the_backups_that_expire_or_stay_behind() {
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn a_repository_that_is_new_to_the_nodes_keeps_its_backups_until_a_shorter_keep_is_allowed() {
     let cluster = Quickstart::deploy(&BACKUP.replace("db,", "db, keep: 1y,"));
     let now = cluster.repository()["backups"][0][0].as_u64().unwrap();
@@ -323,6 +329,7 @@ fn a_repository_that_is_new_to_the_nodes_keeps_its_backups_until_a_shorter_keep_
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn a_backup_with_a_new_name_replaces_the_omitted_one() {
     let cluster = Quickstart::deploy(BACKUP);
     let expected = format!("offsite replaces it; the backups in {REPOSITORY} stay behind");
@@ -331,6 +338,7 @@ fn a_backup_with_a_new_name_replaces_the_omitted_one() {
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn a_restore_stops_the_services_that_need_a_mount_of_its_volume() {
     let cluster = Quickstart(tempfile::tempdir().unwrap());
     cluster.set_password("first");
@@ -389,6 +397,7 @@ fn a_database_gets_and_loses_a_second_repository_without_a_restart() {
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn the_files_of_a_database_are_verified_only_if_it_was_stopped() {
     let cluster = Quickstart(tempfile::tempdir().unwrap());
     cluster.set_password("first");

@@ -119,6 +119,7 @@ fn a_drill_measures_all_scenarios_and_the_cluster_keeps_the_result() {
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn a_drill_and_its_clients_outlast_a_resync_that_exceeds_the_default_timeout() {
     let cluster = Drilled::deploy(&quickstart());
     // The resync after the reboot finds these files, and copies them in 90 minutes.
@@ -175,6 +176,7 @@ fn a_node_that_stays_off_ends_the_drill_and_its_writes_count_as_unknown() {
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn the_node_that_a_drill_has_drained_returns_after_an_interruption_and_after_a_kill() {
     let cluster = Drilled::deploy(&with_failback());
     for signal in ["INT", "HUP"] {
@@ -205,6 +207,7 @@ fn status_shows_a_killed_drill_until_its_data_is_removed() {
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn a_killed_drill_can_be_ended_after_its_service_was_removed() {
     let cluster = Drilled::deploy(&quickstart());
     cluster.signal_drill("KILL");

@@ -160,6 +160,7 @@ fn apply_allowing(cluster: &Cluster, risks: &[Risk]) -> String {
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn a_service_does_not_stop_for_a_change_that_is_not_allowed() {
     let lockstep = "replica: 2, lockstep: true | 1a";
     for (from, to) in [
@@ -192,6 +193,7 @@ fn a_database_stops_for_a_new_brick_or_translator() {
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn any_resource_that_is_declared_as_a_database_stops_for_a_new_brick_and_a_rebalance() {
     let resources = |keys| format!("{{mount: data}}, {{ocf: {{agent: heartbeat:Dummy{keys}}}}}");
     let mut cluster = with_files(&spec("replica: 3 | 1a 2a 3a", &resources("")));
@@ -205,6 +207,7 @@ fn any_resource_that_is_declared_as_a_database_stops_for_a_new_brick_and_a_rebal
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn a_run_without_permission_starts_the_service_that_an_interrupted_one_has_stopped() {
     let cluster = changing("replica: 3 | 1a 2a 3a", "replica: 2 | 1a 2a | 3a", DATABASE);
     let is_paused = |cluster: &Cluster| cluster.run("n1", "cibadmin -Q").contains("bricklayer-hold");
@@ -221,6 +224,7 @@ fn a_run_without_permission_starts_the_service_that_an_interrupted_one_has_stopp
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn a_database_cannot_start_while_its_files_move() {
     let cluster = changing("replica: 3 | 1a 2a 3a 2b 3b 4b", "replica: 3 | 1a 2a 3a | 2b 3b 4b", DATABASE);
     assert_eq!(cluster.request(Request::Disable(node("db"))).verdict, Verdict::UpToDate);
@@ -350,6 +354,7 @@ fn a_lost_brick_stays_if_the_others_may_lack_writes() {
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn a_rebalance_spreads_the_files_but_not_under_a_running_database() {
     let cluster = changing("replica: 3 | 1a 2a 3a", "replica: 3 | 1a 2a 3a 2b 3b 4b", DATABASE);
     let run = |request| report_text(&cluster.request(request));
@@ -369,6 +374,7 @@ fn a_rebalance_spreads_the_files_but_not_under_a_running_database() {
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn a_restore_does_not_start_a_database_that_is_stopped_for_its_volume() {
     let backup = "backups: {nightly: {service: db, password: {file: ./password}, repository: {directory: /backups}}}";
     let with_backup = |volume| spec(volume, DATABASE) + backup;
@@ -396,6 +402,7 @@ fn a_restore_does_not_start_a_database_that_is_stopped_for_its_volume() {
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn bricks_do_not_change_during_a_restore_of_this_or_an_earlier_release() {
     for mark in [("bricklayer-hold", "restore nightly"), ("bricklayer-restore", "nightly")] {
         let cluster = changing("replica: 3 | 1a 2a 3a", "replica: 3 | 1a 2a 3a 2b 3b 4b", DATABASE);
@@ -430,6 +437,7 @@ fn apply_with(cluster: &Cluster, approval: Option<Approval>, on_event: impl FnMu
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn one_approval_covers_the_new_options_of_the_mount() {
     for (from, to) in [
         ("replica: 3 | 1a 2a 3a", "replica: 3 | 1a 2a 4a | 3a"),
@@ -444,6 +452,7 @@ fn one_approval_covers_the_new_options_of_the_mount() {
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn watch_stops_a_service_only_once_for_a_change() {
     let cluster = changing("replica: 3 | 1a 2a 3a", "replica: 3 | 1a 2a 4a | 3a", DATABASE);
     let (mut pauses, mut exhausted) = (PastPauses::default(), BTreeMap::new());
@@ -460,6 +469,7 @@ fn watch_stops_a_service_only_once_for_a_change() {
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn a_database_stops_while_a_replaced_node_gets_another_path() {
     for (from, to) in [
         ("replica: 3 | 1a 2a 3a", "replica: 3 | 1a 2b 3a"),

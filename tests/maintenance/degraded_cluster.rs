@@ -7,6 +7,7 @@ use crate::binary::{QUICKSTART, run, stdout_on_one_line};
 const RECOVER: [&str; 7] = ["service", "recover", "db", "--from", "node01", "--off", "node02"];
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn if_the_other_node_is_lost_only_service_recover_starts_a_drained_node_and_node_replace_adds_a_replica() {
     recover_drained_node("");
     let journal = recover_drained_node("    lockstep: false\n");

@@ -71,6 +71,7 @@ fn a_simulated_reboot_takes_only_simulated_time() {
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn an_interrupted_run_updates_and_reboots_each_node_once() {
     let folder = deployed();
     let mut output = String::new();
@@ -87,6 +88,7 @@ fn an_interrupted_run_updates_and_reboots_each_node_once() {
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn a_failed_update_leaves_its_node_drained_and_the_others_alone() {
     let folder = deployed();
     let bricklayer = |code: i32, args: &[&str]| run_quickstart(folder.path(), code, args);
@@ -114,6 +116,7 @@ fn an_update_that_a_power_cut_interrupts_is_repeated() {
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn a_cluster_that_is_no_longer_healthy_stops_the_run() {
     let folder = during_an_update();
     let bricklayer = |code: i32, args: &[&str]| run_quickstart(folder.path(), code, args);
@@ -158,6 +161,7 @@ services:
 ";
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn no_service_moves_more_than_twice_even_if_all_nodes_are_busy() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let spec = folder.path().join("busy.yaml");

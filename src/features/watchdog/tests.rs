@@ -98,6 +98,7 @@ fn a_node_that_would_boot_without_sbd_is_reported_and_corrected() {
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn a_running_cluster_gets_changes_and_loses_a_watchdog() {
     let sim = deploy(&spec(&[THREE_NODES, CONTROLLERS]));
     for (line, wait) in [("watchdog: {}", "10s"), ("watchdog: {timeout: 20s}", "40s"), ("watchdog: {}", "10s")] {

@@ -146,6 +146,7 @@ fn a_half_changed_cluster_does_not_start_and_can_go_back() {
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn the_others_start_if_a_node_is_lost_during_the_change() {
     let cluster = half_changed(THREE);
     cluster.sim.world().fence_modes.insert("hv".to_owned(), FenceMode::OnlyOff);

@@ -48,6 +48,7 @@ fn without_lockstep_the_same_faults_let_the_service_use_a_stale_replica() {
 
 /// The promise assumes that fencing does not lie. So the checks must detect a loss of rows in lockstep, too.
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn with_false_success_of_fencing_lockstep_loses_writes() {
     let lies = |seed| {
         let mut run = new_run(Fixture::in_lockstep(), seed);

@@ -89,6 +89,7 @@ fn the_same_seed_always_causes_the_same_trace() {
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn a_deployment_succeeds_after_the_last_fault() {
     for seed in 0..200 {
         let schedule = Schedule::seeded(seed, 300).until(40);

@@ -58,6 +58,7 @@ fn each_action_has_its_effects_in_order() {
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn an_action_stops_at_a_failed_program_and_a_failed_sync_ends_the_daemon() {
     for case @ &ActionCase { action, given, effects } in CASES {
         for number in required(case) {

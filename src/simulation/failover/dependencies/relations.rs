@@ -34,6 +34,7 @@ fn a_new_service_waits_for_a_database_that_does_not_exist_yet() {
 }
 
 #[test]
+#[ignore = "a slow variation; `tests/gate` runs it"]
 fn a_dependent_restarts_after_each_interruption_of_its_database() {
     let mut cluster = Cluster::deployed(&(PAIR.text() + &app("after: [db]")));
     let is_later = |cluster: &Cluster| cluster.started("app-ip-2").unwrap().1 > cluster.started("db-nginx").unwrap().1;
