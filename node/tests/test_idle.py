@@ -1,4 +1,4 @@
-"""Tests what keeps an idle node quiet: the shared query of the CIB, the sentinel, and the probes without a new start."""
+"""Tests what keeps an idle node quiet: the shared query of the CIB, the sentinel, and the forked probes."""
 
 import os
 import signal
@@ -99,7 +99,8 @@ class Sentinel(InFolder):
         watcher = sentinel.Sentinel([iter(range(9)).__next__])
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd, patch.dict(os.environ, NOTIFY_SOCKET="s"):
             systemd.bind("s")
-            for until, is_stopped, signals in (("", False, 0), ("4000", False, 0), ("6000", True, 0), ("6000", False, 1)):
+            cases = [("", False, 0), ("4000", False, 0), ("6000", True, 0), ("6000", False, 1)]
+            for until, is_stopped, signals in cases:
                 Path("idle").write_text(until)
                 stopped.return_value = is_stopped
                 with patch.object(os, "kill") as kill:
@@ -124,7 +125,8 @@ class Supervisor(InFolder):
     def test_pacemaker_is_asked_after_a_change_and_after_a_failure(self):
         checksum = Mock(side_effect=[1, 1, 1, 2, None])
         query = Mock(side_effect=[None, {}, {("web", "a"): True}, {("web", "b"): True}])
-        self.replace(checks, cib_checksum=checksum, started_resources=query, read_checks=lambda: {"web": self.check("")})
+        self.replace(checks, cib_checksum=checksum, started_resources=query)
+        self.replace(checks, read_checks=lambda: {"web": self.check("")})
         state, answers = checks.Checks(), []
         for _ in range(5):
             state.refresh()
