@@ -124,7 +124,9 @@ fn all_kinds_of_services_are_taken_over_under_load_fail_over_and_restore_old_bac
     let during_failover = under_load(lab, 2000, || {
         sleep(STEADY_TIME);
         lab.run(&["unplug", "node01"]).exits(0);
-        SERVICES.iter().for_each(|service| lab.wait_for_service_on("node02", service));
+        for service in SERVICES {
+            lab.wait_for_service_on("node02", service);
+        }
         sleep(STEADY_TIME);
     });
     client.stop().assert_no_rows_lost(lab, VIP);
