@@ -15,7 +15,8 @@ from bricklayer_node import cib
 from bricklayer_node.commands import within
 from bricklayer_node.resync import sentinel
 from bricklayer_node.supervisor import checks
-from bricklayer_node.supervisor.probes import Check, Prober
+from bricklayer_node.supervisor.prober import Prober
+from bricklayer_node.supervisor.probes import Check
 
 
 class InFolder(unittest.TestCase):

@@ -11,7 +11,8 @@ from ..cib import cib_checksum
 from ..commands import try_run
 from ..mounts import mounts
 from .cluster import ANSWER_SECONDS, started_resources
-from .probes import NO_ANSWER, NOTES, Check, Prober, read_checks
+from .prober import Prober
+from .probes import NO_ANSWER, NOTES, Check, read_checks
 from .storage_clock import StorageClock
 
 CHECK_INTERVAL = 5
@@ -106,9 +107,12 @@ class Checks:
             self.resources[name] = (
                 known[name] if name in known and known[name].check == check else CheckedResource(check)
             )
-        checksum = cib_checksum() if self.resources else None
+        if not self.resources:
+            self.started = None
+            return
+        checksum = cib_checksum()
         if checksum is None or checksum != self.checksum or self.started is None:
-            self.checksum, self.started = checksum, started_resources() if self.resources else None
+            self.checksum, self.started = checksum, started_resources()
 
     def tick(self, second: int) -> None:
         if second % CHECK_INTERVAL == 0:

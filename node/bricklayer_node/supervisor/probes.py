@@ -7,11 +7,9 @@ import os
 import signal
 import socket
 import subprocess
-import traceback
 from contextlib import suppress
-from importlib import import_module
 from pathlib import Path
-from typing import ClassVar, NamedTuple, NoReturn
+from typing import NamedTuple, NoReturn
 from urllib.parse import urlsplit
 
 from ..commands import one_line
@@ -122,32 +120,3 @@ def probe(check: Check) -> str:
     finally:
         signal.alarm(0)
     return "passed\t-"
-
-
-class Prober:
-    """A child that runs one probe. A fork costs much less than a new start of Python."""
-
-    running: ClassVar[list[Prober]] = []
-
-    def __init__(self, check: Check) -> None:
-        # Otherwise, each child would load them.
-        for module in ("encodings.idna", *(("http.client", "ssl") if check.kind == "http" else ())):
-            import_module(module)
-        self.answer: str | None = None
-        self.output = os.memfd_create("answer")
-        self.pid = os.fork()
-        if not self.pid:
-            try:
-                os.write(self.output, probe(check).encode())
-            except Exception:
-                traceback.print_exc()
-            finally:
-                os._exit(0)
-        self.running.append(self)
-
-    @classmethod
-    def collect_answers(cls) -> None:
-        for ended in [it for it in cls.running if os.waitpid(it.pid, os.WNOHANG)[0]]:
-            cls.running.remove(ended)
-            ended.answer = os.pread(ended.output, 4096, 0).decode()
-            os.close(ended.output)
