@@ -51,7 +51,7 @@ class Updates(unittest.TestCase):
         self.assertEqual(read.containers["w"].environment, {"A": "b\u2028\n"})
         self.assertEqual(read.masked("1: hunter2"), "1: ***")
         for later in (text.replace("format\t1", "format\t2"), text + "w\tnew\t1\n"):
-            self.assertRaisesRegex(OSError, "later bricklayer", settings.parse, later)
+            self.assertRaisesRegex(OSError, "earlier version of bricklayer", settings.parse, later)
 
 
 class Jobs(InFolder):

@@ -35,7 +35,8 @@ def ensure(name: str, wishes: dict[str, Any]) -> Network:
         taken = {read_json(it).get("network_interface") for it in FOLDER.glob("*.json") if it != file}
         free = [it for it in firewall.NUMBERS if firewall.bridge(it) not in taken]
         if not free:
-            raise OSError(f"a node has room for {len(firewall.NUMBERS)} networks of containers")
+            unused = f"delete those of removed services in {FOLDER}"
+            raise OSError(f"this node has all {len(firewall.NUMBERS)} possible networks of containers: {unused}")
         number = next((it for it in free if firewall.bridge(it) == old.get("network_interface")), free[0])
         subnet = IPv4Network(wishes.get("subnet") or f"10.88.{number}.0/24")
         gateway = IPv4Address(wishes.get("gateway") or subnet[1])
@@ -62,7 +63,7 @@ def check_subnets(containers: Iterable[Definition]) -> None:
             # A wider route through a gateway only loses these addresses.
             own = IPv4Network(route["dst"])
             if any(own.subnet_of(it) or (own.overlaps(it) and "gateway" not in route) for it in subnets):
-                raise OSError(f"a subnet of the application overlaps {own}, which this node uses")
+                raise OSError(f"a subnet of the application overlaps {own}, which this node uses: change or remove it")
 
 
 def prepare(*names: str) -> None:
@@ -110,5 +111,5 @@ class Addresses:
         taken = {network.gateway, *self.assigned.values()}
         candidates = (network.subnet[-1 - it] for it in range(1, network.subnet.num_addresses - 1))
         if not (address := next((it for it in candidates if it not in taken), None)):
-            raise OSError(f"the subnet {network.subnet} has too few addresses")
+            raise OSError(f"the subnet {network.subnet} has too few addresses: make it larger, or remove `subnet`")
         return address

@@ -95,7 +95,7 @@ def in_image(root: Path, path: str) -> Path:
             resolved.append(name)
         elif name not in ("", "."):
             if (links := links + 1) > MAX_LINKS:
-                raise OSError(f"{path} in the image is a loop of symbolic links")
+                raise OSError(f"{path} in the image is a loop of symbolic links: use another path or image")
             target = os.readlink(root.joinpath(*resolved, name))
             resolved, left = [] if target.startswith("/") else resolved, target.split("/") + left
     return root.joinpath(*resolved)

@@ -72,7 +72,7 @@ class Storage:
     def source(self, use: Use) -> Path:
         path = Path(use.source) if use.kind == "host" else self.root / use.source
         if use.kind != "host" and path.resolve() != path:
-            raise OSError(f"{path} is behind a symbolic link")
+            raise OSError(f"{path} is behind a symbolic link, which a container could change: replace that by a folder")
         return path
 
     def create_missing(self, all: list[Use]) -> set[str]:
