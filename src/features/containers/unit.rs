@@ -1,6 +1,6 @@
 //! The unit and the secrets of a container on each node.
 
-use super::images::commands::WantedImage;
+use super::images::wanted::WantedImage;
 use super::mappings;
 use crate::desired::resources::Container;
 use crate::desired::resources::container::PROGRAM;

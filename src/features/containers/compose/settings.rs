@@ -13,7 +13,7 @@ use super::FOLDER;
 use crate::desired::resources::Compose;
 use crate::desired::rules::services::ServiceResource;
 use crate::desired::{Resource, Spec};
-use crate::features::containers::images::commands::WantedImage;
+use crate::features::containers::images::wanted::WantedImage;
 use crate::features::containers::mappings;
 use crate::model::{Concealed, ServiceName, Stdin};
 

@@ -1,13 +1,11 @@
 //! Finds and pulls the image of a container on a node. `../README.md` describes the scripts.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::desired::Resource;
+use super::wanted::WantedImage;
 use crate::desired::resources::container::repository;
-use crate::desired::resources::{Compose, Container};
-use crate::desired::rules::services::ServiceResource;
-use crate::model::{Command, Output, Program, Query, ReadError, Script, SecretRef, ServiceName, hash, script};
+use crate::model::{Command, Output, Program, Query, ReadError, Script, script};
 use crate::tools::{rows, succeeded};
 
 const QUERY: Script = script!("query-container-image", "query-container-image.sh");
@@ -21,44 +19,6 @@ pub(crate) struct PulledImage {
     pub(super) digest: String,
     /// The directories in which its program keeps data.
     pub(super) volumes: Vec<String>,
-}
-
-/// An image of a resource.
-#[derive(Clone)]
-pub(crate) struct WantedImage<'a> {
-    /// Its name in the registry.
-    pub(crate) source: &'a str,
-    /// Its name on the nodes. No `podman pull` changes what that refers to.
-    pub(crate) name: String,
-    login: Option<&'a SecretRef>,
-}
-
-fn tag(text: &str) -> String {
-    hash(text)[..16].to_owned()
-}
-
-impl<'a> WantedImage<'a> {
-    pub(crate) fn of_container(Container { name, image, login, .. }: &'a Container) -> Self {
-        Self { source: image, name: format!("localhost/bricklayer/{name}:{}", tag(image)), login: login.as_ref() }
-    }
-
-    /// Containers with the same `source` share one image, even if its tag moves.
-    pub(crate) fn of_application(service: &ServiceName, compose: &'a Compose, source: &'a str) -> Self {
-        let version = tag(&format!("{source} {}", compose.refresh.as_deref().unwrap_or_default()));
-        let name = format!("localhost/bricklayer/compose/{}:{version}", tag(service.as_str()));
-        Self { source, name, login: compose.login.as_ref() }
-    }
-
-    pub(crate) fn all(entry: &ServiceResource<'a>) -> Vec<Self> {
-        match entry.resource {
-            Resource::Container(container) => vec![Self::of_container(container)],
-            Resource::Compose(compose) => {
-                let sources: BTreeSet<&str> = compose.application.0.containers.values().map(|it| &*it.image).collect();
-                sources.into_iter().map(|it| Self::of_application(entry.service_name, compose, it)).collect()
-            }
-            _ => Vec::new(),
-        }
-    }
 }
 
 pub(super) fn query(image: &WantedImage<'_>) -> Query<Option<PulledImage>> {

@@ -1,5 +1,6 @@
 //! The same images on all nodes, so that a failover needs no registry.
 
-pub(super) mod commands;
+mod commands;
 pub(super) mod planner;
 pub(crate) mod state;
+pub(super) mod wanted;

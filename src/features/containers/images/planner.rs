@@ -1,7 +1,8 @@
 //! Pulls an image on one node by its name, and on the others by the digest that this node got.
 
-use super::commands::{self, PulledImage, WantedImage};
+use super::commands::{self, PulledImage};
 use super::state::ContainerImages;
+use super::wanted::WantedImage;
 use crate::desired::{Resource, conditions, subjects};
 use crate::features::containers::mappings;
 use crate::model::{Cause, Condition, Difference, NodeName, Observed, Place, Sentence, Step, UnknownReason, Verb};

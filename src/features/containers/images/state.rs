@@ -1,6 +1,7 @@
 //! An image of a resource on each node.
 
-use super::commands::{self, PulledImage, WantedImage};
+use super::commands::{self, PulledImage};
+use super::wanted::WantedImage;
 use crate::desired::Resource;
 use crate::desired::rules::services::{ServiceResource, all_resources};
 use crate::model::{Next, NodeName, Observed, ServiceName};
