@@ -8,6 +8,7 @@ import socket
 import socketserver
 import threading
 import traceback
+from contextlib import suppress
 
 from .application import Application
 from .client import run_folder
@@ -23,7 +24,9 @@ def serve(service: str) -> None:
     class Request(socketserver.StreamRequestHandler):
         def handle(self) -> None:
             status, text = update(application) if self.rfile.readline() == b"update\n" else application.check()
-            self.wfile.write(f"{status} {text}".encode())
+            # A check may have run out of time meanwhile.
+            with suppress(BrokenPipeError):
+                self.wfile.write(f"{status} {text}".encode())
 
     def report_start() -> None:
         """Pacemaker recovers no other service during a start, so that does not wait for the containers."""
