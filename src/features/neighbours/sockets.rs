@@ -17,6 +17,8 @@ pub(crate) fn declared(entry: &ServiceResource<'_>) -> Option<Vec<(Socket, SpecP
     match entry.resource {
         Resource::Ip(_) | Resource::Mount(_) | Resource::Directory(_) => Some(Vec::new()),
         Resource::Systemd(_) | Resource::Lsb(_) | Resource::Ocf(_) => None,
+        // Its file cannot be read.
+        Resource::Compose(it) if it.application.0.containers.is_empty() => None,
         resource if mappings::has_host_network(resource) => None,
         Resource::Container(_) | Resource::Compose(_) => {
             let ports = mappings::all_ports(entry).into_iter();

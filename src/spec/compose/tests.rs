@@ -72,6 +72,13 @@ fn findings(files: &[(&str, &str)]) -> Vec<String> {
     lines.map(|it| it.replace(&format!("{}/", folder.path().display()), "")).collect()
 }
 
+#[test]
+fn a_file_that_cannot_be_read_has_no_further_findings() {
+    let folder = folder_with(&[("compose.yaml", &WEB.replace("    image", "\timage"))]);
+    let findings = load(folder.path(), "./compose.yaml").findings;
+    assert_eq!(findings.iter().map(|it| it.finding.code).collect::<Vec<_>>(), ["yaml"]);
+}
+
 /// `soak` compares the same files with Docker Compose.
 #[test]
 fn the_examples_are_read_as_docker_compose_reads_them() {
