@@ -145,6 +145,11 @@ fn without_lockstep(image: &ImageMount<'_>) -> Option<Blocked> {
         let because = format!("an image on two replicas needs lockstep, but {lack}");
         return Some(refusal(because, "correct that, or add an arbiter"));
     }
+    if !image.volume.uses_lockstep() && image.agent() == MountAgent::Unknown {
+        let because =
+            "an image on two replicas needs lockstep, and no node has reported whether Pacemaker uses the volume";
+        return Some(Blocked::new(Cause::Unknown, because, ""));
+    }
     let because = "an image on two replicas needs lockstep, and the volume does not run in lockstep yet".to_owned();
     let hint = format!(
         "apply the spec with `lockstep: true` and without `image` first; {} shows the state",

@@ -3,8 +3,10 @@
 use std::time::Duration;
 
 use super::cluster::{Cluster, assert_shows, replaced, report_text, validate};
-use crate::model::{Health, NodeFailure, Request, Verdict};
+use crate::model::{Allow, Health, NodeFailure, Request, Verdict};
+use crate::simulation::harness::{self, ApplyOptions, Interference, RecordingTransport, with_paused_clock};
 use crate::simulation::{cluster_gen, migration, node};
+use crate::tools::pacemaker;
 use crate::transport::simulated::Schedule;
 
 const QUICKSTART: &str = include_str!("../../../tests/specs/quickstart.yaml");
@@ -216,6 +218,18 @@ fn a_move_is_refused_with_shards_of_glusterfs_and_with_the_end_of_lockstep() {
     let mut cluster = Cluster::deployed(&with_image());
     cluster.set_spec(&replaced(&plain(), "    replica: 2\n", "    replica: 2\n    lockstep: false\n"));
     cluster.assert_refused(&["needs lockstep", "in an apply of its own"]);
+}
+
+#[test]
+fn a_missing_answer_of_new_nodes_is_no_reason_to_give_up_the_image() {
+    let cluster = Cluster::blank(&with_image());
+    let (spec, allow, limit) = (&cluster.spec, &Allow::all(), Duration::from_secs(600));
+    let garbled = Interference::GarbleReplies(pacemaker::has_run().command);
+    let transport = RecordingTransport::new(&cluster.sim, spec).with_interference(garbled);
+    let options = ApplyOptions { spec, allow, owner: "first", limit, request: None, approval: None };
+    let report = with_paused_clock(harness::apply(&transport, &options, |_| ())).unwrap();
+    assert_shows(&report_text(&report), &["whether Pacemaker uses the volume"]);
+    cluster.converge();
 }
 
 #[test]
