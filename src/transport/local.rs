@@ -5,6 +5,7 @@ use std::os::unix::process::{CommandExt, ExitStatusExt};
 use futures::future::{BoxFuture, FutureExt};
 
 use super::batch::{Batch, TimedOutcome};
+use super::overload::repeat_late;
 use super::shell_process::exchange;
 use super::{Transport, logged};
 use crate::model::{Command, Failure, Lease, NodeName, Outcome};
@@ -28,8 +29,10 @@ impl Transport for Local {
                 return Vec::new();
             }
             #[allow(clippy::disallowed_methods)] // only this module may run programs
-            let shell = tokio::process::Command::new("sh");
-            logged(node, commands, run_batch(shell, &Batch::new(commands, lease))).await
+            let shell = || tokio::process::Command::new("sh");
+            let repeat = |late: Vec<_>| async move { run_batch(shell(), &Batch::new(&late, None)).await }.boxed();
+            let first = async { run_batch(shell(), &Batch::new(commands, lease)).await };
+            logged(node, commands, first.then(|outcomes| repeat_late(commands, outcomes, repeat))).await
         }
         .boxed()
     }

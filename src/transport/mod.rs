@@ -9,6 +9,7 @@ mod attended;
 mod batch;
 mod from_node;
 mod local;
+mod overload;
 mod quote;
 mod shell_process;
 mod ssh;
@@ -47,6 +48,7 @@ pub trait Transport: Send + Sync {
     /// - It never fails as a whole. A command that could not run has a [`Failure`](crate::model::Failure) as its
     ///   outcome.
     /// - The node ends each command at its time limit, even if the connection is lost.
+    /// - A query that an overloaded node ends at that limit can run a second time, with a longer one.
     /// - With a lease, a command that can change the node runs only if the node confirms that the lease is valid.
     /// - If the program for the node arrives incomplete, none of it runs.
     fn run<'a>(

@@ -25,6 +25,7 @@ use tokio::sync::{Mutex, Semaphore};
 
 use super::batch::{Batch, TimedOutcome};
 use super::local::run_attached;
+use super::overload::repeat_late;
 use super::shell_process::{Reply, exchange};
 use super::{Transport, logged, quoted};
 use crate::model::{Command, Failure, Lease, NodeName, Outcome, single_quoted};
@@ -224,7 +225,9 @@ impl Transport for Ssh {
             if commands.is_empty() {
                 return Vec::new();
             }
-            logged(node, commands, self.run_batch(node, &Batch::new(commands, lease))).await
+            let repeat = |late: Vec<_>| async move { self.run_batch(node, &Batch::new(&late, None)).await }.boxed();
+            let first = async { self.run_batch(node, &Batch::new(commands, lease)).await };
+            logged(node, commands, first.then(|outcomes| repeat_late(commands, outcomes, repeat))).await
         }
         .boxed()
     }
