@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use super::office::guide::{Guide, NODES, RECOVERY, assert_none_lost};
 use crate::lab::harness::{FinishedCommand, Lab, Release, report};
+use crate::lab::timing::lockstep::bad_sectors::locate;
 
 const SPEC: &str = "apiVersion: bricklayer/v1
 cluster: office
@@ -38,6 +39,16 @@ const FOR_MACHINES: &str = "fenceDevices:
 corosync: {token: 20s}
 exceptions: {closed-port: an emulated node cannot probe all ports in time}
 ";
+const ONLY_REDIS: &str = "services:
+  web: &off {profiles: [never]}
+  worker: *off
+  tables: *off
+  db: *off
+  echo: *off
+  cache: {mem_limit: 96m, cpus: 0.5, healthcheck: {disable: true}, networks: [default], ports: ['6379:6379']}
+";
+const COUNT: &str = r"import socket
+s = socket.create_connection(('192.168.7.83', 6379), 30); s.send(b'INCR n\r\n'); print(int(s.recv(30)[1:]))";
 const PASSWORD: &str = "hunter2-$(id)-%n";
 const GREETING: &str = "$HOME %n \" ; # ä\nsecond line";
 const UFW: &str = "apt-get -qq update && apt-get -qq -y install ufw >/dev/null && ufw allow from 192.168.0.0/16 &&
@@ -50,11 +61,10 @@ s.sendto(b'hello', ('192.168.7.83', 7)); print(s.recv(9).decode())";
 struct Shop {
     guide: Guide,
     orders: AtomicU64,
-    answer_seconds: &'static str,
 }
 
 impl Shop {
-    fn new(guide: Guide, further_sections: &str, answer_seconds: &'static str) -> Self {
+    fn new(guide: Guide, further_sections: &str) -> Self {
         let lab = &guide.lab;
         lab.run(&["registry", "--shop", NODES[0], NODES[1]]).exits(0);
         fs::write(lab.path(guide.spec), SPEC.replace("LOGIN", &lab.ssh_login("known_hosts")) + further_sections)
@@ -62,7 +72,7 @@ impl Shop {
         let files = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/lab/shop");
         lab.shell(&format!("cp -r {files} . && umask 077 && echo private >community && echo Long-enough-1 >password"))
             .exits(0);
-        let shop = Self { guide, orders: AtomicU64::new(0), answer_seconds };
+        let shop = Self { guide, orders: AtomicU64::new(0) };
         shop.set_version("1");
         shop
     }
@@ -73,7 +83,7 @@ impl Shop {
     }
 
     fn get(&self, url: &str) -> FinishedCommand {
-        self.guide.lab.run(&["admin", "curl", "-fsS", "--noproxy", "*", "-m", self.answer_seconds, url])
+        self.guide.lab.run(&["admin", "curl", "-fsS", "--noproxy", "*", "-m", "5", url])
     }
 
     fn echoes(&self) -> bool {
@@ -194,15 +204,34 @@ impl Shop {
         self.await_orders();
         assert_eq!(self.active(), node);
     }
+
+    /// The sector is below the orders, on the node that runs the shop.
+    fn lose_sector(&self) {
+        let (lab, node) = (&self.guide.lab, self.active());
+        let sql = |text| self.exec("worker", &format!("psql -qAtc \"{text}\""));
+        let index = sql("SELECT pg_relation_filepath('orders_pkey')");
+        sql("CHECKPOINT").exits(0);
+        let file = format!("/srv/shop/compose/volumes/db-data/{}", index.exits(0).stdout.trim());
+        let (path, offset) = locate(lab, node, &file, "/glvol00/shop");
+        // The first page of the index does not change, and each order changes the second.
+        lab.run(&["sectors", node, "dead", &path, &(offset + 8192).to_string()]).exits(0);
+        self.await_orders();
+        assert_ne!(sql("CHECKPOINT").code, 0);
+        Self::await_that("the database writes again", RECOVERY, || sql("CHECKPOINT").code == 0);
+        self.await_orders();
+        self.guide.run("status").exits(2).prints(&format!("disk /dev/vdb on {node}"));
+    }
 }
 
-fn run_all(release: Release) {
+fn run_all(release: Release, storage: &str) {
     let guide = Guide::on_bare_nodes(release, "office.yaml");
     let repository = guide.lab.run(&["repository", "ssh"]).exits(0).stdout.trim().to_owned();
     let backups =
         format!("backups:\n  nightly: {{services: all, password: {{file: ./password}}, repository: {repository}}}\n");
-    let shop = Shop::new(guide, &(backups + PDU), "5");
+    let shop = Shop::new(guide, &(backups + PDU));
     let (guide, lab) = (&shop.guide, &shop.guide.lab);
+    guide.edit("1GiB", storage);
+    lab.run_for_all("faulty").exits(0);
     for node in NODES {
         lab.sh(node, UFW);
     }
@@ -217,6 +246,7 @@ fn run_all(release: Release) {
         guide.run("backup run nightly-shop").exits(0);
         lab.run(&["registry", "off"]).exits(0);
         guide.cause_failures("shop", || shop.await_orders());
+        shop.lose_sector();
     });
     saved.extend(shop.order());
     shop.assert_has(&saved);
@@ -234,39 +264,50 @@ fn run_all(release: Release) {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn on_debian_12_a_shop_loses_no_order_in_updates_failovers_and_a_restore() {
-    run_all(Release::Bookworm);
+    run_all(Release::Bookworm, "1TiB");
 }
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn on_debian_13_a_shop_loses_no_order_in_updates_failovers_and_a_restore() {
-    run_all(Release::Trixie);
+    run_all(Release::Trixie, "1GiB");
 }
 
-/// Only these nodes have cgroup v2 for limits, and Podman's storage where Debian puts it.
+/// Only these nodes have cgroup v2 for limits, and Podman's storage where Debian puts it. They are too slow for more than
+/// the shop's Redis: PostgreSQL is not even initialised after 20 minutes.
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_virtual_machines_a_shop_has_its_limits_and_survives_a_power_cut() {
+fn on_virtual_machines_a_container_has_its_limits_and_survives_a_power_cut() {
     let lab = Lab::up_machines(&NODES);
     let sections = FOR_MACHINES.replace("KEY", &lab.ssh_dir().join("fence_key").to_string_lossy());
-    let shop = Shop::new(Guide { lab, spec: "office.yaml" }, &sections, "30");
+    let shop = Shop::new(Guide { lab, spec: "office.yaml" }, &sections);
     let (guide, lab) = (&shop.guide, &shop.guide.lab);
-    let limits = "services:\n  cache: {mem_limit: 96m, healthcheck: &slow {start_period: 15m, interval: 1m, timeout: 2m}}\n  db: {healthcheck: *slow}\n";
-    fs::write(lab.path("shop/compose.override.yaml"), limits).unwrap();
-    // A query can miss its deadline while the daemons start. The next run continues there.
-    assert!((0..5).any(|_| guide.run("apply --timeout 18m").code == 0));
+    fs::write(lab.path("shop/compose.override.yaml"), ONLY_REDIS).unwrap();
+    // Even the second attempt of a query can be late. The next run continues there.
+    let complete = |command: &str| Shop::await_that(command, 8 * RECOVERY, || guide.run(command).code == 0);
+    complete("apply --timeout 18m");
     let [active, standby] = guide.active_and_standby("shop");
     assert_eq!(lab.sh(active, "podman info -f {{.Store.GraphDriverName}}").trim(), "overlay");
-    shop.exec("cache", "cat /sys/fs/cgroup/memory.max").exits(0).prints(&(96 << 20).to_string());
-    let orders = || (0..10).filter_map(|_| shop.order()).collect::<BTreeSet<_>>();
-    let mut saved = orders();
+    let limits = shop.exec("cache", "cat /sys/fs/cgroup/memory.max /sys/fs/cgroup/cpu.max");
+    assert_eq!(limits.exits(0).stdout, format!("{}\n50000 100000\n", 96 << 20));
+
+    let count = || lab.run(&["admin", "python3", "-c", COUNT]).stdout.trim().parse::<u64>().ok();
+    let count_on = |last: u64| {
+        Shop::await_that("Redis counts", 3 * RECOVERY, || count().inspect(|it| assert!(*it > last)).is_some());
+        (0..10).filter_map(|_| count()).max().unwrap()
+    };
+    let last = count_on(0);
     lab.run(&["cut", active]).exits(0);
-    Shop::await_that("the shop takes orders", 3 * RECOVERY, || shop.order().is_some());
-    saved.extend(orders());
+    let last = count_on(last);
     assert_eq!(lab.owner(standby, "shop").as_deref(), Some(standby));
-    // The containers that the power cut has left must not be in the way.
-    Shop::await_that("the node is back", 3 * RECOVERY, || guide.run("status").code == 0);
-    guide.run(&format!("service relocate shop --to {active} --yes --timeout 15m")).exits(0);
-    Shop::await_that("the shop takes orders", 3 * RECOVERY, || shop.order().is_some());
-    shop.assert_has(&saved);
+    // The queries of a waiting command would take the processor from the resync.
+    let is_resynced = "journalctl -u bricklayer-lockstep-shop | grep -q 'release:'";
+    Shop::await_that("the resync ends", 6 * RECOVERY, || {
+        sleep(Duration::from_secs(60));
+        lab.succeeds(standby, is_resynced)
+    });
+    // The container that the power cut has left must not be in the way.
+    complete(&format!("service relocate shop --to {active} --yes --timeout 15m"));
+    report(&format!("Redis has counted to {}", count_on(last)));
+    assert_eq!(lab.owner(standby, "shop").as_deref(), Some(active));
 }

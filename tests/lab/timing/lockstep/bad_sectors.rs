@@ -9,11 +9,21 @@ use crate::lab::harness::{Lab, report};
 use crate::lab::timing::failover::NODES;
 
 const FILE: &str = "/gldata00/target";
-/// Prints the file on a brick and the offset in it that have the first block of [`FILE`].
-const LOCATE: &str = r"if [ -d /glvol00/brick/.shard ]; then
-  at=$(($(xfs_bmap /gldata00/target | sed -n '2s/.*: \([0-9]*\)\.\..*/\1/p') * 512))
-  echo /glvol00/brick/.shard/*.$((at / 16777216 + 1)) $((at % 16777216))
-else echo /glvol00/brick/target 0; fi";
+const BRICK: &str = "/glvol00/brick";
+
+/// The file on `brick`, and the offset in it, that have the first block of a file that `node` has mounted.
+pub fn locate(lab: &Lab, node: &str, file: &str, brick: &str) -> (String, u64) {
+    let script = format!(
+        r"if [ -d {brick}/.shard ]; then
+          at=$(($(xfs_bmap {file} | sed -n '2s/.*: \([0-9]*\)\.\..*/\1/p') * 512))
+          echo {brick}/.shard/*.$((at / 16777216 + 1)) $((at % 16777216))
+        else echo {} 0; fi",
+        file.replace("/gldata00", brick)
+    );
+    let place = lab.sh(node, &script);
+    let (path, offset) = place.trim().split_once(' ').expect("a path and an offset");
+    (path.to_owned(), offset.parse().expect("a number"))
+}
 
 pub fn deploy_on_faulty_disks(spec: &str) -> Cluster {
     let lab = Lab::up(&NODES);
@@ -38,9 +48,9 @@ impl<'a> Target<'a> {
     pub fn create(cluster: &'a Cluster) -> Self {
         let (lab, (active, _)) = (&cluster.lab, cluster.active_and_standby());
         let digest = lab.sh(active, &format!("head -c {} /dev/urandom | tee {FILE} | cksum", Self::BYTES));
-        let place = lab.sh(active, &format!("sync {FILE} /gldata00; {LOCATE}"));
-        let (path, offset) = place.trim().split_once(' ').expect("a path and an offset");
-        Self { cluster, path: path.to_owned(), offset: offset.parse().expect("a number"), digest }
+        lab.sh(active, &format!("sync {FILE} /gldata00"));
+        let (path, offset) = locate(lab, active, FILE, BRICK);
+        Self { cluster, path, offset, digest }
     }
 
     /// Gives the block with this number one of the faults of `lab sectors`. Returns false if the node is off.
@@ -81,9 +91,9 @@ pub fn survive_dead_sector(cluster: &Cluster, node: &str) {
     let (lab, (active, _)) = (&cluster.lab, cluster.active_and_standby());
     let sql = |text: &str| format!("cd / && runuser -u postgres -- psql -qAt -c \"{}\"", text.replace(';', "\" -c \""));
     let create = "CREATE TABLE t AS SELECT 1 AS n; CHECKPOINT; SELECT pg_relation_filepath('t')";
-    let table = format!("pgsql/{}", lab.sh(active, &sql(create)).trim());
-    let place = lab.sh(active, &LOCATE.replace("target", &table));
-    lab.run(&[&["sectors", node, "dead"], &place.split_whitespace().collect::<Vec<_>>()[..]].concat()).exits(0);
+    let table = format!("/gldata00/pgsql/{}", lab.sh(active, &sql(create)).trim());
+    let (path, offset) = locate(lab, active, &table, BRICK);
+    lab.run(&["sectors", node, "dead", &path, &offset.to_string()]).exits(0);
 
     let start = Instant::now();
     lab.sh(active, &sql("UPDATE t SET n = 2"));
