@@ -205,20 +205,20 @@ impl Shop {
         assert_eq!(self.active(), node);
     }
 
-    /// The sector is below the orders, on the node that runs the shop.
+    /// The sector is below a table of the database, on the node that runs the shop.
     fn lose_sector(&self) {
         let (lab, node) = (&self.guide.lab, self.active());
         let sql = |text| self.exec("worker", &format!("psql -qAtc \"{text}\""));
-        let index = sql("SELECT pg_relation_filepath('orders_pkey')");
+        let table = sql("CREATE TABLE t AS SELECT 1 AS n; SELECT pg_relation_filepath('t')");
         sql("CHECKPOINT").exits(0);
-        let file = format!("/srv/shop/compose/volumes/db-data/{}", index.exits(0).stdout.trim());
+        let file = format!("/srv/shop/compose/volumes/db-data/{}", table.exits(0).stdout.trim());
         let (path, offset) = locate(lab, node, &file, "/glvol00/shop");
-        // The first page of the index does not change, and each order changes the second.
-        lab.run(&["sectors", node, "dead", &path, &(offset + 8192).to_string()]).exits(0);
-        self.await_orders();
+        lab.run(&["sectors", node, "dead", &path, &offset.to_string()]).exits(0);
+        sql("UPDATE t SET n = 2").exits(0);
         assert_ne!(sql("CHECKPOINT").code, 0);
         Self::await_that("the database writes again", RECOVERY, || sql("CHECKPOINT").code == 0);
         self.await_orders();
+        assert_eq!(sql("TABLE t").stdout, "2\n");
         self.guide.run("status").exits(2).prints(&format!("disk /dev/vdb on {node}"));
     }
 }
