@@ -214,8 +214,10 @@ impl Shop {
         let file = format!("/srv/shop/compose/volumes/db-data/{}", table.exits(0).stdout.trim());
         let (path, offset) = locate(lab, node, &file, "/glvol00/shop");
         lab.run(&["sectors", node, "dead", &path, &offset.to_string()]).exits(0);
+        self.exec("cache", "touch /tmp/old").exits(0);
         sql("UPDATE t SET n = 2").exits(0);
         assert_ne!(sql("CHECKPOINT").code, 0);
+        Self::await_that("the shop restarts", RECOVERY, || self.exec("cache", "test ! -e /tmp/old").code == 0);
         Self::await_that("the database writes again", RECOVERY, || sql("CHECKPOINT").code == 0);
         self.await_orders();
         assert_eq!(sql("TABLE t").stdout, "2\n");
