@@ -69,5 +69,5 @@ def parse(text: str) -> Settings:
         it.keys() <= Definition.__annotations__.keys() for it in fields.values()
     )
     if not is_known:
-        raise OSError("the application runs with an earlier version of bricklayer than its settings: restart the service")
+        raise OSError("an earlier version of bricklayer still runs the application: restart the service")
     return Settings(text, {name: Definition(name, **it) for name, it in fields.items()}, common["secrets"])
