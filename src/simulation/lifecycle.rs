@@ -174,7 +174,7 @@ impl RandomLife {
         let retired = *self.rng.pick(&self.volume.nodes);
         let is_in_lockstep = self.volume.lockstep_nodes().contains(&retired);
         self.volume.retire(retired, &mut self.rng);
-        // Such a replica must move first, see `docs/retire-node.md`.
+        // Such a replica must move first, see `docs/nodes.md`.
         if is_in_lockstep {
             self.cluster.set_spec(&self.text(true));
             self.cluster.assert_refused(&[&format!("remove `state: absent` from n{retired}")]);

@@ -61,7 +61,7 @@ fn the_links_also_work_in_the_installed_manual() {
 
 #[test]
 fn every_upgrade_with_apt_installs_a_new_kernel_and_asks_no_question() {
-    let text = ["src/cli/commands/node.rs", "docs/update-nodes.md", "docs/upgrade.md"].map(page).concat();
+    let text = ["src/cli/commands/node.rs", "docs/maintenance.md"].map(page).concat();
     let upgrades: Vec<&str> = text.lines().filter(|line| line.contains("apt-get -y")).collect();
     assert!(upgrades.len() >= 3);
     for line in upgrades {

@@ -81,6 +81,10 @@ fn blocks(page: &Path, text: &str) -> Vec<Block> {
                     let simulated = "s/^transport: .*/transport: simulated/";
                     blocks.push(silent(end, format!("sed '{simulated}' > {name} <<'END'\n{text}\nEND")));
                 }
+                // Each command of a block has its own exit code, unless it depends on the lines around it.
+                ("sh", _) if text.lines().all(|line| line.starts_with("bricklayer ") && !line.ends_with('\\')) => {
+                    blocks.extend(text.lines().map(|line| silent(end, line.to_owned())));
+                }
                 // Only the exit code of the last command counts, and that of `export` would hide a failure before it.
                 ("sh", _) => blocks.push(silent(end, text.replace("\nexport ", " && export "))),
                 ("console", _) => blocks.extend(session(&lines, at, end)),

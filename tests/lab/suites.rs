@@ -24,3 +24,18 @@ fn every_soak_test_belongs_to_a_suite() {
         assert!(list.contains(filter), "{filter} in tests/soak selects no test");
     }
 }
+
+/// After a rename, a suite would otherwise keep its pass through any change.
+#[test]
+fn every_suite_covers_paths_that_exist() {
+    let files = fs::read_dir(root().join("tests/soak")).unwrap().map(|file| file.unwrap().path());
+    for suite in files.filter(|file| !file.ends_with("run") && !file.ends_with("passes.tsv")) {
+        let script = fs::read_to_string(&suite).unwrap();
+        let lines = script.lines().filter_map(|line| line.strip_prefix("# Covers: "));
+        let paths: Vec<_> = lines.flat_map(str::split_whitespace).collect();
+        assert!(!paths.is_empty(), "{} has no line `# Covers:`", suite.display());
+        for path in paths {
+            assert!(root().join(path).exists(), "{} covers {path}, which does not exist", suite.display());
+        }
+    }
+}

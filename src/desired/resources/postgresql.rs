@@ -56,7 +56,7 @@ pub struct Postgresql {
     /// the data directory.
     ///
     /// A new database gets sizes for its caches and its WAL that fit the memory of its nodes. `bricklayer plan -v`
-    /// shows each calculation, and the manual's page `performance.md` explains them.
+    /// shows each calculation, and the manual's page `postgresql.md` explains them.
     #[serde(default)]
     #[schemars(schema_with = "options_schema::schema")]
     pub settings: BTreeMap<String, String>,

@@ -1,4 +1,4 @@
-//! The lockstep protocol for volumes with two replicas. `docs/lockstep.md` explains it.
+//! The lockstep protocol for volumes with two replicas. `README.md` explains it.
 //!
 //! `program` is what runs on the nodes, `state` reads its reports, and `planner` installs it. `roles` has all that the
 //! layers ask about the protocol. Only the names that follow from the spec are elsewhere, in `desired::lockstep`.

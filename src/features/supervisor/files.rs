@@ -18,8 +18,8 @@ pub(crate) const INSTALLATION: Installation = Installation {
     purpose: "run [checks](programs.md#a-check), limit [logs](#logs), and handle \
               [a database that hangs](failures.md#postgresql-hangs), \
               [a lack of memory](failures.md#a-node-runs-out-of-memory), \
-              [a shutdown](power-outage.md#a-shutdown-without-cluster-stop) and \
-              [package updates](update-nodes.md#updates-without-bricklayer). An adopted cluster gets these only on \
+              [a shutdown](maintenance.md#a-shutdown-without-cluster-stop) and \
+              [package updates](maintenance.md#updates-without-bricklayer). An adopted cluster gets these only on \
               the nodes of a `postgresql` resource or of a resource with a check.",
     files: &[PROGRAM, OF_SYSTEMD[0], OF_SYSTEMD[1], OF_APT],
     state: &[CHECKS_FILE],

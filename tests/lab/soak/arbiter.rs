@@ -1,7 +1,7 @@
 //! Causes faults on a volume with an arbiter, while the database client writes.
 //!
 //! An image must keep all that the witness has synced. On a plain volume, `GlusterFS` can leave old names behind, so the
-//! witness does not run there, and the steps in `docs/failures.md` must repair the bricks.
+//! witness does not run there, and the steps in `docs/plain-volumes.md` must repair the bricks.
 
 use std::thread::sleep;
 use std::time::Duration;
@@ -48,7 +48,7 @@ fn the_documented_steps_repair_a_plain_volume_after_its_bricks_were_full() {
 }
 
 /// An arbiter covers one fault at a time, so each round ends with a healed volume. The healer of `GlusterFS` alone can
-/// leave differences, so the round also takes the steps in `docs/failures.md`.
+/// leave differences, so the round also takes the steps in `docs/plain-volumes.md`.
 fn series(storage: Storage, faults: &[Fault]) {
     let is_plain = storage == Storage::Plain;
     let edits: &[(&str, &str)] = if is_plain { &[] } else { &[IMAGE] };

@@ -1,4 +1,4 @@
-//! Prints the figures of `docs/performance.md`. Speeds are only reported, because they depend on the machine.
+//! Prints the speed of PostgreSQL on a plain volume. Speeds are only reported, because they depend on the machine.
 
 use std::time::Duration;
 

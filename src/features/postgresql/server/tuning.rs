@@ -1,7 +1,7 @@
 //! Derives the memory and WAL settings of a server from the memory of its nodes.
 //!
 //! The defaults of PostgreSQL rely on the page cache of a local disk. On a volume, each page that leaves
-//! `shared_buffers` costs a round trip to the bricks. `docs/performance.md` has the measurements.
+//! `shared_buffers` costs a round trip to the bricks. `docs/postgresql.md` has the reason for each setting.
 
 use std::collections::BTreeMap;
 

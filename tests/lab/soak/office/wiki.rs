@@ -1,4 +1,4 @@
-//! Follows `docs/wiki.md`, saves pages through `MediaWiki`'s API, and restores them on new nodes.
+//! Follows the wiki of `docs/programs.md`, saves pages through `MediaWiki`'s API, and restores them on new nodes.
 
 use serde_json::Value;
 
@@ -53,7 +53,7 @@ fn restore_on_new_nodes(guide: &Guide) {
 
 fn run_all(release: Release) {
     let guide = Guide::on_bare_nodes(release, "wiki.yaml");
-    let (init, rest) = include_str!("../../../../docs/wiki.md").split_once("Adapt the lines").unwrap();
+    let (init, rest) = include_str!("../../../../docs/programs.md").split_once("Adapt the lines").unwrap();
     guide.follow(init);
     guide.edit("{directory: /mnt/nas}", guide.lab.run(&["repository", "ssh"]).exits(0).stdout.trim());
     guide.follow(rest);
