@@ -63,7 +63,7 @@ def check_subnets(containers: Iterable[Definition]) -> None:
             # A wider route through a gateway only loses these addresses.
             own = IPv4Network(route["dst"])
             if any(own.subnet_of(it) or (own.overlaps(it) and "gateway" not in route) for it in subnets):
-                raise OSError(f"a subnet of the application overlaps {own}, which this node uses: change or remove it")
+                raise OSError(f"a `subnet` in the Compose file overlaps {own} of this node: change or remove it")
 
 
 def prepare(*names: str) -> None:

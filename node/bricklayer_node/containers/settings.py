@@ -69,5 +69,5 @@ def parse(text: str) -> Settings:
         it.keys() <= Definition.__annotations__.keys() for it in fields.values()
     )
     if not is_known:
-        raise OSError("an earlier version of bricklayer still runs the application: restart the service")
+        raise OSError("an earlier version of bricklayer still runs the application: run `service restart`")
     return Settings(text, {name: Definition(name, **it) for name, it in fields.items()}, common["secrets"])
