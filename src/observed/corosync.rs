@@ -264,6 +264,16 @@ impl<'a> CorosyncState<'a> {
         cmap.into_iter().flat_map(absent).filter_map(|id| self.by_id(id)).collect()
     }
 
+    /// A node that runs Corosync, but does not see `node` as a member or is not seen by it.
+    pub(crate) fn stranger_to(&self, node: &NodeName) -> Option<&'a NodeName> {
+        let membership = &self.nodes[node];
+        let own = membership.cmap.known()?;
+        let is_stranger = |(other, there): &(&NodeName, &Cmap)| {
+            !own.members.contains(&self.nodes[other].id) || !there.members.contains(&membership.id)
+        };
+        self.running().find(is_stranger).map(|(other, _)| other)
+    }
+
     /// Why `node` is not yet in one cluster with all other nodes that run Corosync. `None` if it is.
     pub(crate) fn why_not_joined(&self, node: &NodeName) -> Option<String> {
         let membership = &self.nodes[node];
@@ -273,10 +283,7 @@ impl<'a> CorosyncState<'a> {
             }
         }
         let Some(cmap) = membership.cmap.known() else { return Some("Corosync does not answer yet".to_owned()) };
-        let sees = |cmap: &Cmap, id: u32| cmap.members.contains(&id);
-        let unseen =
-            |(other, there): &(&NodeName, &Cmap)| !sees(cmap, self.nodes[other].id) || !sees(there, membership.id);
-        if let Some((other, _)) = self.running().find(unseen) {
+        if let Some(other) = self.stranger_to(node) {
             return Some(format!("it and {other} do not see each other yet"));
         }
         if cmap.is_quorate(membership.has_device_vote()) {

@@ -40,9 +40,17 @@ pub(super) fn assess(state: &CorosyncState<'_>, found: &mut Assessment) {
                 let summary = format!("corosync-qdevice to {change} on {name}");
                 found.add_step(Step::wait(&own::device(state.spec(), name), Verb::Settle, summary, POLL));
             }
-            _ => found.add_step(start(state, device, name, &unit.active_state)),
+            seen => found.add_step(wait_for_members(state, name).unwrap_or_else(|| start(state, device, name, seen))),
         }
     }
+}
+
+/// Corosync aborts if it gets the votes of a device from a node whose own votes it does not have yet. So the daemon
+/// starts after the nodes have met. If they do not meet, the device has to decide between them.
+fn wait_for_members(state: &CorosyncState<'_>, node: &NodeName) -> Option<Step> {
+    let summary = format!("{node} and {} to see each other, before corosync-qdevice starts", state.stranger_to(node)?);
+    let wait = Step::wait(&own::device(state.spec(), node), Verb::Settle, summary, POLL).remaining(1, "members");
+    (!state.cx.intent.stalled.contains(&wait.id)).then_some(wait)
 }
 
 /// Checks that the node has a TLS certificate for the quorum device. Certificates are signed on the device's host,

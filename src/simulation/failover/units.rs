@@ -28,6 +28,14 @@ fn each_kind_of_unit_that_pacemaker_manages_runs() {
 }
 
 #[test]
+fn a_cluster_is_not_up_to_date_while_a_node_has_the_unit_of_pacemaker_but_not_its_daemons() {
+    let cluster = Cluster::deployed(&PAIR.text());
+    cluster.change_node("node02", |node| node.pacemaker.daemon = None);
+    cluster.pass(1);
+    assert_shows(&cluster.plan_text(), &["Pacemaker to accept node02"]);
+}
+
+#[test]
 fn the_suffix_of_a_service_hides_no_mistake() {
     assert_shows(&validate(&with("systemd: pacemaker.service")), &["belongs to the cluster itself"]);
     assert_shows(&validate(&with("systemd: app@.service")), &["is a template"]);

@@ -48,6 +48,18 @@ fn a_running_cluster_gets_a_device_by_one_reload_and_then_its_daemons() {
 }
 
 #[test]
+fn the_daemon_starts_only_after_the_members_have_met_or_failed_to() {
+    let text = conf(&with_device("off"));
+    let cluster = TestCluster::running(&with_device("off"))
+        .with("node01", |node| node.runs = Some((text.clone(), vec![1])))
+        .with("node02", |node| node.runs = Some((text.clone(), vec![2])));
+    let plan = cluster.plan();
+    assert!(!plan.has(START_1), "{:?}", plan.ids());
+    let stalled = [plan.step("quorum-device/c1/node01/settle").id.clone()].into();
+    assert!(cluster.plan_with(&Intent { stalled, ..Intent::default() }).runs().contains(&START_1.to_owned()));
+}
+
+#[test]
 fn a_device_stays_until_it_is_absent_and_its_daemons_stop_before_the_reload() {
     let plan = running("off").with_spec(FILE).plan_with(&allowed());
     assert_eq!((plan.runs(), plan.blocked(CONF_1).1), (Vec::new(), "the quorum device is no longer in the spec"));
