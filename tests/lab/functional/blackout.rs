@@ -1,37 +1,7 @@
-//! Tests a power cut of both nodes, after which only synced data is left.
+//! Tests a power cut of both nodes, after which only synced data is left. `soak/power_cuts.rs` does that under load.
 
-use std::thread::sleep;
-use std::time::Duration;
-
-use crate::lab::harness::{Client, Lab, PAIR};
-use crate::lab::timing::failover::{NODES, SERVICE, VIP, deploy_on};
-
-/// Shorter than the 30 s after which the kernel writes changed files by itself.
-const LOAD_TIME: Duration = Duration::from_secs(12);
-
-/// Cuts the power of both nodes under load, boots them, and returns how many acknowledged rows are missing. bricklayer
-/// does not run after the cut.
-pub fn rows_lost_in_blackout(lab: &Lab) -> usize {
-    let client = Client::start(lab, VIP);
-    // The table must survive in any case, or its rows cannot be counted.
-    lab.psql(VIP, "CHECKPOINT");
-    for node in NODES {
-        lab.sh(node, "sync --file-system /glvol00");
-    }
-    sleep(LOAD_TIME);
-    lab.run(&["cut", "node01", "node02"]).exits(0);
-    let log = client.stop();
-    lab.run(&["boot", "node01", "node02"]).exits(0);
-    lab.wait_for_service_on("node01", SERVICE);
-    log.lost_rows(lab, VIP).len()
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_power_cut_of_both_nodes_loses_no_rows() {
-    let (lab, _) = deploy_on(Lab::up_with_database(), &[]);
-    assert_eq!(rows_lost_in_blackout(&lab), 0);
-}
+use crate::lab::harness::{Lab, PAIR};
+use crate::lab::timing::failover::NODES;
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]

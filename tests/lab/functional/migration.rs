@@ -1,8 +1,6 @@
 //! Tests the migration of a database cluster from rgmanager to Pacemaker: its volume and its init scripts stay as they
 //! are, and its `cluster.conf` is imported.
 
-use std::time::Duration;
-
 use crate::lab::harness::Lab;
 
 const CLUSTER_CONF: &str = include_str!("../../../src/import/cluster_conf/fixtures/init-scripts.conf");
@@ -33,16 +31,16 @@ case $1 in start | stop | status) $1 ;; *) exit 2 ;; esac
 ];
 
 /// A shell command that succeeds on the node that runs the whole service.
-const SERVES: &str = "ip address | grep -q 192.168.7.99/ && findmnt /gldata00 && pg_isready -h 192.168.7.99";
-/// The time limit for a failover. It is long because the import keeps cman's long token timeout.
-const FAILS_OVER_WITHIN: Duration = Duration::from_secs(180);
-
-/// An SQL query that returns 1 if the database `testdb` exists.
-const COPIES: &str = "SELECT count(*) FROM pg_database WHERE datname = 'testdb'";
+pub const SERVES: &str = "ip address | grep -q 192.168.7.99/ && findmnt /gldata00 && pg_isready -h 192.168.7.99";
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_cluster_of_rgmanager_runs_under_pacemaker_after_its_import() {
+    migrate();
+}
+
+/// Returns the lab with the service on node01, and the path of its spec.
+pub fn migrate() -> (Lab, String) {
     let lab = Lab::up(&["node01", "node02"]);
     install_service(&lab);
     let spec = import(&lab);
@@ -55,20 +53,7 @@ fn a_cluster_of_rgmanager_runs_under_pacemaker_after_its_import() {
         lab.bricklayer(&["service", "relocate", "service01", "--to", "node01h", &spec]).exits(0);
     }
     lab.sh("node01", SERVES);
-    lab.psql("192.168.7.99", "CREATE DATABASE testdb");
-
-    // pkill -9 corosync
-    lab.sh("node01", "kill -9 $(pgrep -x corosync)");
-    lab.wait_until_within(FAILS_OVER_WITHIN, "node02", SERVES);
-    lab.wait_until_fenced("node02", "node01h");
-    assert_eq!(lab.query_numbers("192.168.7.99", COPIES), [1].into());
-
-    lab.wait_until_booted("node01");
-    lab.apply(&spec).exits(0);
-    lab.bricklayer(&["service", "relocate", "service01", "--to", "node01h", &spec]).exits(0);
-    lab.sh("node01", SERVES);
-    assert_eq!(lab.query_numbers("192.168.7.99", COPIES), [1].into());
-    assert_eq!(lab.plan(&spec).code, 0);
+    (lab, spec)
 }
 
 /// Creates the rgmanager cluster's volume, its init scripts, and a database on the volume.

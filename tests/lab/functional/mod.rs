@@ -3,7 +3,7 @@
 pub mod add_bricks;
 pub mod adopt;
 pub mod backups;
-pub mod blackout;
+mod blackout;
 mod brick_devices;
 mod bricklayer_package;
 mod concurrent_applies;
@@ -11,7 +11,7 @@ mod first_apply;
 mod first_cluster;
 pub mod interrupted;
 mod lab_commands;
-mod migration;
+pub mod migration;
 mod office;
 pub mod quorum_device;
 pub mod recovery;

@@ -239,3 +239,19 @@ fn an_unmount_right_after_the_last_write_leaves_no_dirty_mark() {
         }
     }
 }
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_session_survives_each_loss_of_one_replica() {
+    let cluster = Cluster::deploy();
+    let (active, standby) = cluster.active_and_standby();
+    let client = cluster.start_client();
+    for fault in [Fault::LinkDown("storage"), Fault::BrickDies, Fault::PowerCut] {
+        survive(&cluster, fault, (standby, active));
+    }
+    cluster.lab.bricklayer(&["node", "drain", standby, &cluster.spec]).exits(0);
+    cluster.lab.bricklayer(&["node", "resume", standby, &cluster.spec]).exits(0);
+    cluster.wait_until_resynced();
+    survive(&cluster, Fault::BrickDies, (active, standby));
+    cluster.assert_undisturbed(client);
+}

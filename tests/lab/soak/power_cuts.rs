@@ -4,9 +4,8 @@
 use std::thread::sleep;
 use std::time::{Duration, SystemTime};
 
-use crate::lab::functional::blackout::rows_lost_in_blackout;
 use crate::lab::harness::{Client, Lab, now, random_number, report, seed};
-use crate::lab::timing::failover::{MAX_OUTAGE, NODES, SERVICE, VIP, apply_and_assert_recovered, deploy};
+use crate::lab::timing::failover::{MAX_OUTAGE, NODES, SERVICE, VIP, apply_and_assert_recovered, deploy, deploy_on};
 
 /// The maximum delay between recovery and the next power cut. The cut may hit a checkpoint, the end of a heal, or an
 /// idle moment.
@@ -86,4 +85,31 @@ fn the_distribution_lists_outages_in_ascending_order() {
     let times = [3.0, 1.0, 2.04].map(Duration::from_secs_f64);
     let text = distribution(times.to_vec());
     assert_eq!(text, "without service: minimum 1.0 s, median 2.0 s, maximum 3.0 s; all: 1.0 2.0 3.0");
+}
+
+/// Shorter than the 30 s after which the kernel writes changed files by itself.
+const LOAD_TIME: Duration = Duration::from_secs(12);
+
+/// Cuts the power of both nodes under load, boots them, and returns how many acknowledged rows are missing. bricklayer
+/// does not run after the cut.
+fn rows_lost_in_blackout(lab: &Lab) -> usize {
+    let client = Client::start(lab, VIP);
+    // The table must survive in any case, or its rows cannot be counted.
+    lab.psql(VIP, "CHECKPOINT");
+    for node in NODES {
+        lab.sh(node, "sync --file-system /glvol00");
+    }
+    sleep(LOAD_TIME);
+    lab.run(&["cut", "node01", "node02"]).exits(0);
+    let log = client.stop();
+    lab.run(&["boot", "node01", "node02"]).exits(0);
+    lab.wait_for_service_on("node01", SERVICE);
+    log.lost_rows(lab, VIP).len()
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_power_cut_of_both_nodes_loses_no_rows() {
+    let (lab, _) = deploy_on(Lab::up_with_database(), &[]);
+    assert_eq!(rows_lost_in_blackout(&lab), 0);
 }

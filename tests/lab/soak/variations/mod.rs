@@ -4,6 +4,7 @@ mod checkpoints;
 mod drift;
 mod etc_hosts;
 mod fencing_race;
+mod init_scripts;
 mod install_glusterfs;
 mod join;
 mod killed_watch;

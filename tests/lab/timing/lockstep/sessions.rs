@@ -15,19 +15,14 @@ pub fn survive(cluster: &Cluster, fault: Fault, (node, survivor): (&str, &str)) 
     cluster.wait_until_resynced();
 }
 
+/// `soak/lockstep.rs` has the other losses.
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_session_survives_each_loss_of_one_replica() {
+fn a_session_survives_a_power_cut_of_the_standby() {
     let cluster = Cluster::deploy();
     let (active, standby) = cluster.active_and_standby();
     let client = cluster.start_client();
-    for fault in [Fault::LinkDown("storage"), Fault::BrickDies, Fault::PowerCut] {
-        survive(&cluster, fault, (standby, active));
-    }
-    cluster.lab.bricklayer(&["node", "drain", standby, &cluster.spec]).exits(0);
-    cluster.lab.bricklayer(&["node", "resume", standby, &cluster.spec]).exits(0);
-    cluster.wait_until_resynced();
-    survive(&cluster, Fault::BrickDies, (active, standby));
+    survive(&cluster, Fault::PowerCut, (standby, active));
     cluster.assert_undisturbed(client);
     cluster.lab.keep_for_next_test();
 }

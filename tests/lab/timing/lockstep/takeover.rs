@@ -20,8 +20,8 @@ fn plain(lab: &Lab) -> String {
     lab.spec_from(Cluster::SPEC, &[WITHOUT_LOCKSTEP])
 }
 
-/// Moves the service of a new cluster to lockstep, and causes faults while it still uses the old mount.
-fn move_to_lockstep(release: Release) -> Cluster {
+/// Moves the service of a new cluster to lockstep, and causes `faults` while it still uses the old mount.
+fn move_to_lockstep(release: Release, faults: fn(&Cluster, &str, &str)) -> Cluster {
     let lab = Lab::up_with(release, &NODES);
     lab.apply(&plain(&lab)).exits(0);
     let cluster = Cluster { spec: lab.spec_from(Cluster::SPEC, &[]), lab };
@@ -37,9 +37,7 @@ fn move_to_lockstep(release: Release) -> Cluster {
     lab.apply(&cluster.spec).exits(0);
     assert!(lab.succeeds(active, "grep -q '^1 3 both ' /var/lib/bricklayer/lockstep/data00/record"));
     lab.bricklayer(&["status", &cluster.spec]).exits(0).prints(&format!("service restart {SERVICE}"));
-    survive(&cluster, Fault::BrickDies, (standby, active));
-    survive(&cluster, Fault::LinkDown("storage"), (standby, active));
-    survive(&cluster, Fault::BrickDies, (active, standby));
+    faults(&cluster, active, standby);
     let log = client.stop();
     log.assert_no_rows_lost(lab, VIP);
     log.assert_undisturbed();
@@ -48,7 +46,11 @@ fn move_to_lockstep(release: Release) -> Cluster {
 
 /// Continues with a failover from the old mount, leaves lockstep, and enters it again.
 pub fn move_to_lockstep_and_back(release: Release) {
-    let cluster = move_to_lockstep(release);
+    let cluster = move_to_lockstep(release, |cluster, active, standby| {
+        survive(cluster, Fault::BrickDies, (standby, active));
+        survive(cluster, Fault::LinkDown("storage"), (standby, active));
+        survive(cluster, Fault::BrickDies, (active, standby));
+    });
     let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
     let client = cluster.start_client();
     Fault::BrickIsReset.cause(lab, standby);
@@ -74,5 +76,5 @@ pub fn move_to_lockstep_and_back(release: Release) {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_running_service_on_debian_13_moves_to_lockstep_without_a_restart() {
-    move_to_lockstep(Release::Trixie);
+    move_to_lockstep(Release::Trixie, |cluster, active, standby| survive(cluster, Fault::BrickDies, (standby, active)));
 }
