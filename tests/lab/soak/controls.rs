@@ -133,7 +133,7 @@ fn edit_on_both_sides(guide: &Guide) {
     let is_back = format!("! grep {} /proc/sys/kernel/random/boot_id && gluster peer status", boot.trim());
     lab.wait_until_within(PATIENCE, standby, &is_back);
     for (node, option) in edits {
-        lab.sh(node, &format!("sed -i 's/^    replica: 2/&\\n    options: {{{option}}}/' {SPEC}"));
+        lab.sh(node, &format!("echo 'volumes: {{files: {{options: {{{option}}}}}}}' >>{SPEC}"));
         lab.try_sh(node, "bricklayer apply --yes").exits(3).prints("store the spec");
     }
     // This raises the version of the volume on one side.
