@@ -187,7 +187,7 @@ fn crash_and_repeat(world: &World, request: &Request, command: u64) -> Simulated
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn an_interrupted_drain_can_be_repeated_and_apply_does_not_undo_it() {
     let request = Request::Drain(node("node01"));
     for command in changing_commands(&new_cluster(), &request) {
@@ -202,7 +202,7 @@ fn an_interrupted_drain_can_be_repeated_and_apply_does_not_undo_it() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn an_interrupted_resume_can_be_repeated_and_leaves_the_node_healed_and_running() {
     let sim = Simulated::new(new_cluster());
     assert_eq!(run(&sim, Some(Request::Drain(node("node02")))), Some(Verdict::UpToDate));
@@ -261,7 +261,7 @@ fn node_replace_ends_only_after_the_new_bricks_have_all_files() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn an_interrupted_node_replace_can_be_repeated() {
     let spec = spec_with_moved_brick();
     let sim = Simulated::new(new_cluster());

@@ -165,7 +165,7 @@ fn the_others_start_if_a_node_is_lost_during_the_change() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn an_interrupted_change_continues_after_a_power_cut() {
     let before = with_new_address(PAIR.deployed());
     for request in [Request::Readdress, START] {

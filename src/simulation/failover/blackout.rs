@@ -133,7 +133,7 @@ fn a_survivor_that_had_gone_on_alone_is_recovered_and_a_node_that_returns_is_res
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn an_interrupted_recovery_continues() {
     let before = office();
     black_out(&before, &["node01"]);

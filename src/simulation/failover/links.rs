@@ -59,7 +59,7 @@ fn a_cluster_network_is_added_and_removed_without_a_restart() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn an_interrupted_change_survives_a_power_cut_and_continues() {
     let start = with_new_network();
     let took = start.clone().apply().took;

@@ -119,7 +119,7 @@ fn a_stopped_cluster_is_left_alone_and_keeps_its_disabled_services() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn an_interrupted_stop_or_start_can_be_continued_or_cancelled_also_after_a_power_cut() {
     let (running, stopped) = (PAIR.deployed(), PAIR.deployed());
     fulfil(&stopped, STOP);

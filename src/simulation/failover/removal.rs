@@ -146,7 +146,7 @@ fn the_pool_ends_with_its_last_volume_also_after_the_cluster_was_removed() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn an_interrupted_removal_continues_also_after_a_power_cut_and_can_be_undone() {
     for text in [PAIR.text(), without_volume(&PAIR.text())] {
         let mut start = PAIR.deployed();

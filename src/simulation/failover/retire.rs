@@ -70,7 +70,7 @@ fn a_running_node_is_retired_without_a_restart_and_loses_its_keys() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn an_interrupted_retirement_continues() {
     let start = with_retired_voter();
     for milliseconds in [1, 1000, 2000, 3000, 5000] {

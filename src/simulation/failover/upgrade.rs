@@ -159,7 +159,7 @@ fn a_stopped_database_without_a_record_is_kept_away_from_the_upgraded_node() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn an_interrupted_conversion_continues_also_after_a_power_cut_of_either_node() {
     let start = mixed(PAIR.deployed());
     for seconds in [1, 5, 20, 50] {

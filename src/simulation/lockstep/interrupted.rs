@@ -23,7 +23,7 @@ fn interrupt(start: &Simulated, spec: &Spec, request: Option<&Request>, check: i
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn an_interrupted_switch_restarts_nothing() {
     let sim = deploy(&spec_with(&[OFF]));
     let (owner, _, since) = mount(&sim).unwrap();
@@ -32,13 +32,13 @@ fn an_interrupted_switch_restarts_nothing() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn an_interrupted_way_back_leaves_no_daemon() {
     interrupt(&deployed().1, &spec_with(&[OFF]), None, leave::has_left);
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn an_interrupted_drain_or_resume_can_be_repeated() {
     let ((spec, sim), name) = (deployed(), node("node01"));
     let drain = Request::Drain(node("node01"));
@@ -48,7 +48,7 @@ fn an_interrupted_drain_or_resume_can_be_repeated() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn an_interrupted_node_replace_can_be_repeated() {
     let (spec, sim) = deployed();
     sim.world().write_files("data00", 40).unwrap();
