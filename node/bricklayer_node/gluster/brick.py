@@ -9,6 +9,7 @@ from __future__ import annotations
 import errno
 import hashlib
 import os
+import socket
 import stat
 import sys
 from collections.abc import Iterator
@@ -297,7 +298,14 @@ class Brick:
             whole_file = pack(">IIQQI", kind, 0, 0, 0, 0) + opaque(b"")
             self.call(Op.INODELK, file, pack(">II", command, kind) + whole_file + opaque(domain.encode()))
 
-        request(SET_LOCK_AND_WAIT, WRITE_LOCK)
+        try:
+            request(SET_LOCK_AND_WAIT, WRITE_LOCK)
+        except LinkError as error:
+            # If a brick goes away during overlapping writes, a client can take its lock twice, and release it once.
+            # Only the end of that client proves that none of its writes is under way.
+            if isinstance(error.__cause__, socket.timeout):
+                raise LinkError("a client does not release its lock on a file; `service restart` frees it") from error
+            raise
         try:
             yield
         finally:

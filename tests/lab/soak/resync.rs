@@ -5,9 +5,11 @@ use std::time::Duration;
 
 use crate::lab::harness::{Lab, Release};
 use crate::lab::timing::failover::NODES;
+use crate::lab::timing::lockstep::bad_sectors::{Target, await_status};
 use crate::lab::timing::lockstep::checkpoints::VOLATILE;
 use crate::lab::timing::lockstep::cluster::Cluster;
 use crate::lab::timing::lockstep::faults::Fault;
+use crate::lab::timing::lockstep::with_image::deploy_with_image;
 
 /// Four programs create files as fast as they can, and delete every second one.
 const CHURN: &str = r"echo 'for k in 1 2 3 4; do (mkdir -p /gldata00/churn/$k; cd /gldata00/churn/$k; n=0
@@ -133,4 +135,33 @@ fn a_change_of_the_cib_wakes_an_idle_daemon() {
           done";
         cluster.lab.sh(cluster.active_and_standby().1, close_gate);
     }
+}
+
+/// Takes the lock of a file on this node's brick, and keeps it, as a client does that has leaked it.
+const KEEP_LOCK: &str = r#"
+import os, signal, socket, sys, uuid
+from bricklayer_node.gluster.volfile import replica_sets
+from bricklayer_node.resync.replica import Replica
+graph = open("/var/lib/glusterd/vols/data00/trusted-data00.tcp-fuse.vol").read()
+replica = Replica(replica_sets(graph, socket.gethostname() + "m")[0])
+with replica.data_locked(uuid.UUID(bytes=os.getxattr(sys.argv[1], "trusted.gfid"))):
+    open("/run/locked", "w")
+    signal.pause()
+"#;
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn status_names_a_lock_that_keeps_a_resync_from_ending() {
+    let cluster = deploy_with_image(&[]);
+    let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
+    Fault::LinkDown("storage").cause(lab, standby);
+    cluster.wait_for_record(active, active);
+    let shard = Target::create(&cluster).path;
+    let python = "-E PYTHONPATH=$(sed -n s/^runtime=//p /usr/local/lib/bricklayer/lockstep) python3 -B";
+    lab.sh(active, &format!("systemd-run -u holder {python} -c '{KEEP_LOCK}' {shard}"));
+    lab.wait_until(active, "test -e /run/locked");
+    Fault::LinkDown("storage").repair(lab, standby);
+    await_status(&cluster, 2, "does not release its lock");
+    lab.sh(active, "systemctl stop holder");
+    cluster.wait_until_resynced();
 }

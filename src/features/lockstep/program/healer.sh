@@ -28,12 +28,14 @@ print_healer_graph() {
 # keep_healer: runs the healer that the rules ask for.
 keep_healer() {
   if [ "$heals" = "$healer_heals" ] && ! has_ended "$healer"; then return; fi
+  # The problem of the pause is over. That of a healer which has failed stays while the next one tries again.
+  if [ "$heals" = data ] && [ "$healer_heals" != data ]; then rm -f -- "$volatile/problem"; fi
   finish_healer || return
   case $heals-$action in
     nothing-* | *-close) return ;;
     names-* | files-*) exec_tasks "heal,$heals" & ;;
     data-*)
-      print_healer_graph >"$volatile/healer.vol" && rm -f -- "$volatile/problem" || return
+      print_healer_graph >"$volatile/healer.vol" || return
       options=--no-daemon,--volfile=$volatile/healer.vol,--client-pid=-6,--process-name=lockstep-healer
       exec_tasks "heal-data,/var/log/glusterfs/lockstep-$volume.log,$options" &
       ;;
