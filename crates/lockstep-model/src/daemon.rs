@@ -5,7 +5,7 @@ use crate::contents::Safeguard;
 use crate::event::{Event, Successors};
 use crate::faults::cut_power;
 use crate::rules::{Compares, Decision};
-use crate::state::{Brick, Firewall, Holder, Mode, Phase, Record, Resync, Side, State, Switch, View};
+use crate::state::{Brick, Firewall, Holder, Lock, Mode, Phase, Record, Resync, Side, State, Switch, View};
 
 /// The smallest parts of actions. A test can leave one out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,6 +41,8 @@ pub enum Operation {
     Compare,
     StopHealer,
     BlameDirty,
+    FindLocks,
+    ReleaseLocks,
     SyncBrick,
     ReachCleared,
     ReachNaming,
@@ -74,8 +76,8 @@ const ACTIONS: [(&str, &[Operation]); 24] = {
         ("disconnect", &[Disconnect]),
         ("clear", &[ClearDirty, ClearBlame, SyncBrick, ReachCleared]),
         ("blame", &[Compare, BlameDirty, ReachNaming]),
-        ("named", &[SyncBrick, StopHealer, ReachNamed]),
-        ("close", &[BlameDirty, ReachClosing]),
+        ("named", &[FindLocks, SyncBrick, StopHealer, ReachNamed]),
+        ("close", &[BlameDirty, ReleaseLocks, ReachClosing]),
         ("heal", &[SyncBrick, ReachHealing]),
         ("healed", &[ReachHealed]),
         ("sync", &[SyncBrick, ReachSynced]),
@@ -183,6 +185,8 @@ fn perform(state: &mut State, side: Side, operation: Operation, decision: Decisi
         Operation::ClearBlame => return clear_blame(state, side),
         Operation::Compare => return decision.compares == Compares::Nothing || compare(state, side, decision),
         Operation::BlameDirty => node.replica.blames_data |= node.replica.is_listed_as_dirty(),
+        Operation::FindLocks => node.has_found_lock = decision.finds_locks,
+        Operation::ReleaseLocks => release_locks(state, side),
         Operation::SyncBrick => state.sync_brick(side),
         Operation::StopHealer => node.stop_healer(),
         Operation::Promise => node.sealed = true,
@@ -228,6 +232,14 @@ fn hand_over(state: &mut State, side: Side) -> bool {
     state[side.other()].replica.blames_data = true;
     state[side.other()].replica.blames_on_disk |= state.has(Safeguard::SyncHandedMarks);
     true
+}
+
+/// A client that is alone takes a new lock after its next pause.
+fn release_locks(state: &mut State, side: Side) {
+    if state[side].has_found_lock {
+        let is_in_use = state.client.phase == Phase::Mounted && !state.client.paused && !state.client.count_one;
+        state[side].lock = if is_in_use { Lock::Broken } else { Lock::Working };
+    }
 }
 
 fn trim(state: &mut State, side: Side) {

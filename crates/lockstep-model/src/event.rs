@@ -52,6 +52,7 @@ pub enum Event {
     VolumeFillsAndIsFreed,
     BrickResetsConnection,
     BrickFailsFsync,
+    ClientLeaksLock,
     BrickIsReplaced,
     ReturnsToSnapshot,
     GlusterdDies,

@@ -3,7 +3,7 @@
 use std::fmt::Debug;
 
 use crate::client::Link;
-use crate::state::{Brick, Firewall, Holder, Mode, Phase, Report, Resync, Side, State, View, lower_epochs};
+use crate::state::{Brick, Firewall, Holder, Lock, Mode, Phase, Report, Resync, Side, State, View, lower_epochs};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Names {
@@ -30,6 +30,7 @@ pub struct Facts {
     mode: Mode,
     links: [Link; 2],
     overdue: bool,
+    stuck: bool,
     blamed: bool,
     checkpoint: Checkpoint,
     steady: bool,
@@ -59,6 +60,7 @@ impl Facts {
             mode: node.mode,
             links: links(state, side),
             overdue: node.overdue,
+            stuck: node.lock == Lock::Leaked && node.step == Resync::Healing,
             blamed: node.has_blamed,
             checkpoint: match state.keeper(side).and_then(|keeper| keeper.checkpoint) {
                 None => Checkpoint::None,
@@ -91,7 +93,7 @@ impl Facts {
                 current(report)
             )
         };
-        let others: [(&str, &dyn Debug); 18] = [
+        let others: [(&str, &dyn Debug); 19] = [
             ("first", &(self.side == Side::A)),
             ("trusted", &self.trusted),
             ("blames", &self.blames),
@@ -101,6 +103,7 @@ impl Facts {
             ("link", &self.links[0]),
             ("peer_link", &self.links[1]),
             ("overdue", &self.overdue),
+            ("stuck", &self.stuck),
             ("blamed", &self.blamed),
             ("checkpoint", &self.checkpoint),
             ("steady", &self.steady),

@@ -5,7 +5,9 @@ use crate::contents::Safeguard;
 use crate::damage;
 use crate::event::{Event, Successors};
 use crate::pacemaker::fence;
-use crate::state::{Brick, Client, Holder, Life, Mode, Node, Phase, Record, Replica, SIDES, Side, State, View};
+use crate::state::{
+    Brick, Client, Holder, Life, Lock, Mode, Node, Phase, Record, Replica, Resync, SIDES, Side, State, View,
+};
 
 /// A node keeps its record and the data of its replica. If it loses its cache, it also loses what it has not synced.
 pub fn cut_power(state: &mut State, side: Side, loses_cache: bool) {
@@ -129,6 +131,10 @@ fn brick_faults(next: &mut Successors<'_>, side: Side) {
         next.add(Event::VolumeFillsAndIsFreed, side, |state| {
             (state[side].brick, state[side].has_deleted_files) = (Brick::Full, true);
         });
+    }
+    // The pause releases a lock that has leaked earlier.
+    if state[side].step == Resync::Healing && state[side].replica.blames_data && state.writes_to_both() {
+        next.add(Event::ClientLeaksLock, side, |state| state[side].lock = Lock::Leaked);
     }
     next.add(Event::BrickResetsConnection, side, |state| state.break_connection(side));
     if state.write_outcome() == Outcome::Acknowledged && SIDES.iter().all(|&brick| state.link(brick) == Link::Ok) {

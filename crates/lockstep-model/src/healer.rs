@@ -2,7 +2,7 @@
 
 use crate::event::{Event, Successors};
 use crate::rules::{Decision, Heals};
-use crate::state::{Brick, SIDES, Side, UnlockedCopy};
+use crate::state::{Brick, Lock, SIDES, Side, UnlockedCopy};
 
 /// The healer of a node works through the indices of that node's brick.
 pub fn events(next: &mut Successors<'_>, side: Side, decision: Decision) {
@@ -25,7 +25,7 @@ pub fn events(next: &mut Successors<'_>, side: Side, decision: Decision) {
     } else if decision.heals == Heals::Files && state[side].replica.blames_data && !state[side.other()].replica.missing
     {
         begin_unlocked_copy(next, side);
-    } else if decision.heals == Heals::Data {
+    } else if decision.heals == Heals::Data && state[side].lock != Lock::Leaked {
         begin_copy(next, side);
     }
 }

@@ -32,6 +32,7 @@
 //!   loses all that are not synced.
 //! - GlusterFS's quorum, its delayed post-op, its choice of a brick for reads, and its choice of a source for a heal.
 //! - The healer's copy without locks, which overwrites a concurrent write to both bricks.
+//! - A lock that the client leaks, and its release in the next pause.
 //!
 //! Separate scenarios add these, with one fault of any kind, or with three losses and fewer races:
 //!
@@ -54,8 +55,8 @@
 //!   between a decision and the first operation of its action.
 //! - A pause expires at any time for safety, but only as a last resort for liveness. The fact `cooling` is always
 //!   false, because it only delays a step.
-//! - Directory listings, deletions, renames, metadata, locks, and heals by the client. Several files or replica sets.
-//!   The witness in tests/lab covers names and metadata on real daemons.
+//! - Directory listings, deletions, renames, metadata, the service's locks, and heals by the client. Several files or
+//!   replica sets. The witness in tests/lab covers names and metadata on real daemons.
 //! - The peer has seen a later generation than that of a snapshot.
 //! - Marks that `clear` hands to the current replica, except for an image. Those are synced before `clear` removes its
 //!   own. If a power cut loses any other blame of an image, `blame` restores it from an index entry.

@@ -2,7 +2,7 @@
 
 use crate::client::Outcome;
 use crate::facts::own_report;
-use crate::state::{Brick, Holder, Life, Mode, Replica, SIDES, Side, State, View};
+use crate::state::{Brick, Holder, Life, Lock, Mode, Replica, SIDES, Side, State, View};
 
 /// Returns how a state breaks the promise. No rule can prevent a gap, so it counts only if it is read or copied.
 pub fn broken_promise(state: &State) -> Option<&'static str> {
@@ -13,6 +13,8 @@ pub fn broken_promise(state: &State) -> Option<&'static str> {
         Some("a replica that counts as current lacks an acknowledged write")
     } else if lacking.any(|side| state.reads_from(side)) {
         Some("the client can read stale data")
+    } else if state.nodes.iter().any(|node| node.lock == Lock::Broken) {
+        Some("the client has lost a lock that keeps the healer from overwriting its writes")
     } else if state.contents.is_some_and(|contents| contents.differ)
         && SIDES.iter().all(|&side| counts_as_clean(state, side))
     {

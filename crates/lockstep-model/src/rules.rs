@@ -12,7 +12,7 @@ use crate::state::{Side, State};
 /// The text of `rules.sh`.
 pub const RULES: &str = include_str!("../../../src/features/lockstep/program/rules.sh");
 
-const RESULTS: &str = "$action $heals $compares $asks $gate $cleans $resumable $checkpoints $clears_dirty";
+const RESULTS: &str = "$action $heals $compares $asks $gate $cleans $resumable $checkpoints $clears_dirty $finds_locks";
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Compares {
@@ -42,6 +42,7 @@ pub struct Decision {
     pub resumable: bool,
     pub checkpoints: bool,
     pub clears_dirty: bool,
+    pub finds_locks: bool,
 }
 
 pub struct Rules {
@@ -92,7 +93,7 @@ fn parse(answer: &str) -> Option<Decision> {
         return None;
     };
     let flags: Vec<bool> = flags.iter().map(|flag| flag.parse().ok()).collect::<Option<_>>()?;
-    let [asks, gate, cleans, resumable, checkpoints, clears_dirty] = flags[..] else { return None };
+    let [asks, gate, cleans, resumable, checkpoints, clears_dirty, finds_locks] = flags[..] else { return None };
     let heals = match heals {
         "nothing" => Heals::Nothing,
         "names" => Heals::Names,
@@ -108,5 +109,5 @@ fn parse(answer: &str) -> Option<Decision> {
         _ => return None,
     };
     let action = if action == "wait" { None } else { Some(Action::named(action)?) };
-    Some(Decision { action, asks, gate, heals, cleans, compares, resumable, checkpoints, clears_dirty })
+    Some(Decision { action, asks, gate, heals, cleans, compares, resumable, checkpoints, clears_dirty, finds_locks })
 }

@@ -157,6 +157,16 @@ pub enum Switch {
     Seal,
 }
 
+/// The client's lock of the file on one brick.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub enum Lock {
+    #[default]
+    Working,
+    Leaked,
+    /// The daemon has released it while the client could write to both bricks.
+    Broken,
+}
+
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Node {
     pub life: Life,
@@ -186,6 +196,9 @@ pub struct Node {
     pub has_blamed: bool,
     pub mode: Mode,
     pub overdue: bool,
+    pub lock: Lock,
+    /// `close` will release the lock.
+    pub has_found_lock: bool,
     pub firewall: Firewall,
     /// The volfile has count 1.
     pub count_one: bool,
@@ -356,6 +369,7 @@ impl State {
             }
             node.replica.dirty &= !node.replica.blames_data;
             node.replica.bare_entry &= !node.replica.has_data_mark();
+            node.has_found_lock &= node.step == Resync::Named;
             node.overdue &= node.mode == Mode::Paused;
             if !connected {
                 node.stop_healer();

@@ -6,13 +6,14 @@ const QUICK: [Scenario; 5] =
     [Scenario::HungDaemon, Scenario::Takeover, Scenario::Session, Scenario::Failover, Scenario::Restless(0)];
 
 /// The conditions of the rules that matter only after two faults.
-const RARE_RULES: [&str; 7] = [
+const RARE_RULES: [&str; 8] = [
     "replica_is_restored",
     "outdated_brick_is_full",
     "replica_is_new",
     "both_have_yielded",
     "own_brick_is_worse",
     "resync_blocks_client",
+    "healer_needs_pause",
     "current_brick_is_out_of_reach",
 ];
 
@@ -100,6 +101,8 @@ mod soak {
         assert_unsafe(Model::new(&RULES.replace("$peer_restored", "false").replace("$restored", "false")), &TWO_FAULTS);
         // Trust the marks after a power cut.
         assert_unsafe(changed("then compares=all", "then :"), &TWO_FAULTS);
+        // Release locks in a resync that has begun again after its pause.
+        assert_unsafe(changed("finds_locks=false", "finds_locks=true"), &TWO_FAULTS);
         // Go alone before the node with the current replica has the record.
         assert_unsafe(changed(r#" && { [ "$current" = me ] || agree; }"#, ""), &TWO_FAULTS);
     }

@@ -33,6 +33,12 @@ ANONYMOUS_DESCRIPTOR = -2
 VALUE_LENGTHS = {2: 8, 3: 8, 4: 8, ID_TYPE: 16, 8: STATUS_LENGTH, 9: 36}
 SET_OWNER_AND_MODE, SET_TIMES = 0x07, 0x70
 SET_LOCK, SET_LOCK_AND_WAIT, WRITE_LOCK, UNLOCK = 1, 2, 1, 2
+# GlusterFS's clients lock a whole file with the length 0. `break_lock` spares locks with any other length.
+OWN_LOCK_LENGTH = 2**63 - 1
+
+
+class LockTimeout(LinkError):
+    """A client has kept its lock for minutes, so it has probably leaked it."""
 
 
 class Op(IntEnum):
@@ -290,23 +296,32 @@ class Brick:
         finally:
             self.call(Op.ENTRYLK, directory, pack(">I", 1) + all_names)
 
+    def set_lock(self, file: UUID, domain: str, command: int, kind: int) -> None:
+        whole_file = pack(">IIQQI", kind, 0, 0, OWN_LOCK_LENGTH, 0) + opaque(b"")
+        self.call(Op.INODELK, file, pack(">II", command, kind) + whole_file + opaque(domain.encode()))
+
     @contextmanager
     def data_locked(self, file: UUID, domain: str) -> Iterator[None]:
         """Keeps the clients from changing the contents of a file."""
-
-        def request(command: int, kind: int) -> None:
-            whole_file = pack(">IIQQI", kind, 0, 0, 0, 0) + opaque(b"")
-            self.call(Op.INODELK, file, pack(">II", command, kind) + whole_file + opaque(domain.encode()))
-
         try:
-            request(SET_LOCK_AND_WAIT, WRITE_LOCK)
+            self.set_lock(file, domain, SET_LOCK_AND_WAIT, WRITE_LOCK)
         except LinkError as error:
-            # If a brick goes away during overlapping writes, a client can take its lock twice, and release it once.
-            # Only the end of that client proves that none of its writes is under way.
             if isinstance(error.__cause__, socket.timeout):
-                raise LinkError("a client does not release its lock on a file; `service restart` frees it") from error
+                raise LockTimeout(f"GlusterFS's client does not release the file with the id {file}") from error
             raise
         try:
             yield
         finally:
-            request(SET_LOCK, UNLOCK)
+            self.set_lock(file, domain, SET_LOCK, UNLOCK)
+
+    def is_locked(self, file: UUID, domain: str) -> bool:
+        try:
+            self.set_lock(file, domain, SET_LOCK, WRITE_LOCK)
+            self.set_lock(file, domain, SET_LOCK, UNLOCK)
+        except OSError as error:
+            return error.errno == errno.EAGAIN
+        return False
+
+    def break_lock(self, file: UUID) -> bool:
+        """Takes the lock on a file's contents from GlusterFS's clients. Returns whether one had it."""
+        return b"granted locks=" in self.virtual_attribute(file, b"glusterfs.clrlk.tinode.kgranted.0,0-0")

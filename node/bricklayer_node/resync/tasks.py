@@ -8,9 +8,10 @@ from collections.abc import Callable
 from pathlib import Path
 
 from ..gluster import drain
+from ..gluster.brick import LockTimeout
 from ..gluster.rpc import LinkError
 from ..gluster.volfile import replica_sets
-from . import comparison, gaps, listing, locked, marks, refill, repair, results, scans, space
+from . import comparison, gaps, leaks, listing, locked, marks, refill, repair, results, scans, space
 from .healer import Healer
 from .race import SHORT_PASS_SECONDS, Race
 from .replica import Replica
@@ -29,6 +30,7 @@ FOR_EACH_BRICK: dict[str, Callable[..., None]] = {
     "recheck": scans.recheck,
     "blame-dirty": marks.blame_dirty,
     "clear-dirty": marks.clear_dirty,
+    "release-locks": leaks.release,
     "remove-listing": listing.remove,
     "trim": space.trim,
     "sync": Replica.sync,
@@ -64,8 +66,12 @@ def heal(replicas: list[Replica], what: str) -> None:
 
 def heal_data(replicas: list[Replica], log: str, *options: str) -> None:
     """Heals the data that is left, and then becomes GlusterFS's healer for any later mark."""
-    for replica in replicas:
-        locked.heal(replica, log)
+    try:
+        for replica in replicas:
+            locked.heal(replica, log)
+    except LockTimeout:
+        Path("stuck").touch()
+        raise
     Path("progress").unlink(missing_ok=True)
     os.execvp("glusterfs", ["glusterfs", f"--log-file={log}", *options])
 
@@ -79,6 +85,7 @@ FOR_ALL_BRICKS: dict[str, Callable[..., None]] = {
     "heal": heal,
     "heal-data": heal_data,
     "repair": repair.repair,
+    "find-locks": leaks.find,
     "find-leftovers": find_leftovers,
 }
 

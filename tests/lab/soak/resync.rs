@@ -5,11 +5,9 @@ use std::time::Duration;
 
 use crate::lab::harness::{Lab, Release};
 use crate::lab::timing::failover::NODES;
-use crate::lab::timing::lockstep::bad_sectors::{Target, await_status};
 use crate::lab::timing::lockstep::checkpoints::VOLATILE;
 use crate::lab::timing::lockstep::cluster::Cluster;
 use crate::lab::timing::lockstep::faults::Fault;
-use crate::lab::timing::lockstep::with_image::deploy_with_image;
 
 /// Four programs create files as fast as they can, and delete every second one.
 const CHURN: &str = r"echo 'for k in 1 2 3 4; do (mkdir -p /gldata00/churn/$k; cd /gldata00/churn/$k; n=0
@@ -137,31 +135,54 @@ fn a_change_of_the_cib_wakes_an_idle_daemon() {
     }
 }
 
-/// Takes the lock of a file on this node's brick, and keeps it, as a client does that has leaked it.
+/// Takes the lock of a file on this node's brick and keeps it. The lock of a client has the length 0.
 const KEEP_LOCK: &str = r#"
 import os, signal, socket, sys, uuid
-from bricklayer_node.gluster.volfile import replica_sets
+from bricklayer_node.gluster import brick, volfile
 from bricklayer_node.resync.replica import Replica
+brick.OWN_LOCK_LENGTH = int(sys.argv[2])
 graph = open("/var/lib/glusterd/vols/data00/trusted-data00.tcp-fuse.vol").read()
-replica = Replica(replica_sets(graph, socket.gethostname() + "m")[0])
+replica = Replica(volfile.replica_sets(graph, socket.gethostname() + "m")[0])
 with replica.data_locked(uuid.UUID(bytes=os.getxattr(sys.argv[1], "trusted.gfid"))):
     open("/run/locked", "w")
     signal.pause()
 "#;
 
+/// Changes a file while `stale` is away, and locks it on `current`. It is too large for a copy before the pause.
+fn lock_changed_file(cluster: &Cluster, [current, stale]: [&str; 2], lock_length: i64) {
+    let lab = &cluster.lab;
+    Fault::LinkDown("storage").cause(lab, stale);
+    cluster.wait_for_record(current, current);
+    lab.sh(current, "rm -f /run/locked && dd if=/dev/urandom of=/gldata00/locked bs=2M count=1 conv=notrunc,fsync");
+    let python = "-E PYTHONPATH=$(sed -n s/^runtime=//p /usr/local/lib/bricklayer/lockstep) python3 -B";
+    lab.sh(current, &format!("systemd-run -u holder {python} -c '{KEEP_LOCK}' /glvol00/brick/locked {lock_length}"));
+    lab.wait_until(current, "test -e /run/locked");
+    Fault::LinkDown("storage").repair(lab, stale);
+}
+
+const DAEMON_LOG: &str = "journalctl -u bricklayer-lockstep-data00";
+
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn status_names_a_lock_that_keeps_a_resync_from_ending() {
-    let cluster = deploy_with_image(&[]);
-    let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
-    Fault::LinkDown("storage").cause(lab, standby);
-    cluster.wait_for_record(active, active);
-    let shard = Target::create(&cluster).path;
-    let python = "-E PYTHONPATH=$(sed -n s/^runtime=//p /usr/local/lib/bricklayer/lockstep) python3 -B";
-    lab.sh(active, &format!("systemd-run -u holder {python} -c '{KEEP_LOCK}' {shard}"));
-    lab.wait_until(active, "test -e /run/locked");
-    Fault::LinkDown("storage").repair(lab, standby);
-    await_status(&cluster, 2, "does not release its lock");
-    lab.sh(active, "systemctl stop holder");
-    cluster.wait_until_resynced();
+fn the_pause_releases_a_leaked_lock() {
+    for release in [Release::Bookworm, Release::Trixie] {
+        let cluster = Cluster::deploy_on(Lab::up_with(release, &NODES));
+        let (client, (active, standby)) = (cluster.start_client(), cluster.active_and_standby());
+        lock_changed_file(&cluster, [active, standby], 0);
+        cluster.wait_until_resynced();
+        cluster.lab.sh(active, &format!("{DAEMON_LOG} | grep 'released a lock' && systemctl stop holder"));
+        cluster.assert_undisturbed(client);
+    }
+}
+
+/// The lock is like that of a repair, which the pause must not release.
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_healer_that_gets_no_lock_begins_again() {
+    let cluster = Cluster::deploy();
+    let (client, (active, standby)) = (cluster.start_client(), cluster.active_and_standby());
+    lock_changed_file(&cluster, [active, standby], i64::MAX);
+    cluster.wait_until(active, &format!("{DAEMON_LOG} | sed '1,/does not release/d' | grep ' heal: '"));
+    cluster.lab.sh(active, "systemctl stop holder");
+    cluster.assert_undisturbed(client);
 }

@@ -234,8 +234,21 @@ pub const CASES: &[ActionCase] = &[
         ],
     ),
     case("blame", "compares=nothing", &["work mend blame-dirty", "? save step=naming"]),
-    case("named", "resyncing naming", &["work sync", "? KILL healer", "? save step=named"]),
-    case("close", "resyncing named", &["? KILL healer", "work blame-dirty clear-dirty", "? save step=closing"]),
+    case(
+        "named",
+        "resyncing naming; finds_locks=true",
+        &["work find-locks sync", "? KILL healer", "? save step=named"],
+    ),
+    case(
+        "named",
+        "resyncing naming; finds_locks=false",
+        &["remove locks", "work sync", "? KILL healer", "? save step=named"],
+    ),
+    case(
+        "close",
+        "resyncing named",
+        &["? KILL healer", "work blame-dirty clear-dirty release-locks", "? save step=closing"],
+    ),
     case("heal", "resyncing closing", &["work sync", "? KILL healer", "? save step=healing"]),
     case("healed", "resyncing healing", &["work recheck", "? save step=healed"]),
     case("sync", "step=cleared", &["work remove-listing require-shards sync", "? save step=synced"]),

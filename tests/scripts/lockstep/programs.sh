@@ -100,6 +100,7 @@ case "$program $*" in
     ;;
   'mv '*) effect "replace ${4##*/}" && command -p mv "$@" ;;
   'rm '*/checkpoint) effect 'remove checkpoint' && command -p rm "$@" ;;
+  'rm '*/locks) effect 'remove locks' ;;
   'rm '*/record) effect 'remove record' && command -p rm "$@" ;;
   'rm '*) command -p rm "$@" ;;
   'sync '*)

@@ -127,9 +127,13 @@ do_blame() {
 }
 
 # Syncing now leaves little for the pause.
-do_named() { work sync && finish_healer && step=named; }
+do_named() {
+  if $finds_locks; then work find-locks sync; else rm -f -- "$volatile/locks" && work sync; fi &&
+    finish_healer && step=named
+}
+
 # Only a healer that starts after this step can find that no names are left.
-do_close() { finish_healer && work blame-dirty clear-dirty && step=closing; }
+do_close() { finish_healer && work blame-dirty clear-dirty release-locks && step=closing; }
 # From this step on, only the marks keep the client from reading outdated files. They must survive a power cut.
 do_heal() { work sync && finish_healer && step=healing; }
 # An empty index is no proof, because the disk may have been full for a moment.

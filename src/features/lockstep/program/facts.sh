@@ -143,7 +143,8 @@ read_names() {
 }
 
 read_progress() {
-  sealed=false overdue=false cooling=false detached=false blamed=false ignored=false
+  sealed=false overdue=false cooling=false detached=false blamed=false ignored=false stuck=false
+  if [ -e "$volatile/stuck" ]; then stuck=true; fi
   if [ "$blamed_run" = "$peer_run" ]; then blamed=true; fi
   if [ "$client" = none ] || [ "$client" = waiting ] || [ "$reach" = current ]; then detached=true; fi
   if [ "$sealed_epoch" = "$epoch" ]; then sealed=true; fi

@@ -59,7 +59,7 @@ stop_healer() {
   forget_healer
 }
 
-forget_healer() { rm -f -- "$volatile/names" "$volatile/behind" "$volatile/progress"; }
+forget_healer() { rm -f -- "$volatile/names" "$volatile/behind" "$volatile/progress" "$volatile/stuck"; }
 
 # restore_deferred BRICK: an earlier release kept a part of the brick's index in another folder during a resync.
 restore_deferred() {

@@ -26,6 +26,7 @@
 #   link      the client's connection to this node's brick: ok, silent or closed; peer_link is the one to the peer's
 #   overdue   whether a pause has lasted too long
 #   cooling   whether a pause was given up a moment ago
+#   stuck     whether the healer has given up waiting for a lock of the client
 #   ignored   whether this node has asked the peer to yield for much longer than a restart of its daemon takes
 #
 # Facts about the peer:
@@ -52,6 +53,7 @@ when() {
 #   resumable     whether a comparison of all contents may make a checkpoint as it goes
 #   checkpoints   whether this node proposes checkpoints, and confirms those of the peer
 #   clears_dirty  whether `clear` also removes dirty marks
+#   finds_locks   whether `named` lists the locks that `close` releases. After a promise, the pause may be over.
 decide() {
   action='wait'
 
@@ -85,11 +87,12 @@ decide() {
   when close both_have_sealed
   when heal names_are_healed
   when healed data_is_healed
+  when reopen healer_needs_pause
   when sync peer_has_healed
   when release peer_has_synced
 
   asks=false gate=false heals=nothing cleans=false compares=nothing resumable=false checkpoints=false
-  clears_dirty=false
+  clears_dirty=false finds_locks=false
   if needs_peer_to_yield; then asks=true; fi
   if may_run_here; then gate=true; fi
   if may_heal naming named closing; then heals=names; fi
@@ -101,7 +104,7 @@ decide() {
   if [ "$compares" = all ] && $indexed && $peer_indexed; then compares=others; fi
   if $steady && ! has_any_sealed; then resumable=true; fi
   if are_both_current && agree && [ "$brick" = up ] && ! $unclean; then checkpoints=true; fi
-  if ! has_any_sealed; then clears_dirty=true; fi
+  if ! has_any_sealed; then clears_dirty=true finds_locks=true; fi
 }
 
 # Terms that several rules use.
@@ -241,6 +244,7 @@ may_seal() {
 both_have_sealed() { is_source && [ "$step" = named ] && $sealed && $peer_sealed; }
 names_are_healed() { is_source && [ "$step" = closing ] && [ "$names" = none ]; }
 data_is_healed() { is_source && [ "$step" = healing ] && [ "$brick" != down ] && ! $blames && ! is_paused; }
+healer_needs_pause() { is_source && [ "$step" = healing ] && $stuck; }
 peer_has_healed() { is_sink && [ "$step" = cleared ] && [ "$peer_step" = healed ] && ! is_paused; }
 peer_has_synced() { is_source && [ "$step" = healed ] && [ "$peer_step" = synced ]; }
 
