@@ -47,11 +47,11 @@ class Updates(unittest.TestCase):
         keys = 'w\timage\t"i"\nw\tstorage\t"/s"\nw\trestart\t"always"\nw\tstop_grace_period\t1\n'
         keys += "w\tports\t[]\nw\tis_job\tfalse\n"
         text = '#\tformat\t1\n#\tsecrets\t["hunter2", "1"]\n' + keys + 'w\tenvironment A\t"b\u2028\\n"\n'
-        read = settings.parse(text)
+        read = settings.parse("shop", text)
         self.assertEqual(read.containers["w"].environment, {"A": "b\u2028\n"})
         self.assertEqual(read.masked("1: hunter2"), "1: ***")
         for later in (text.replace("format\t1", "format\t2"), text + "w\tnew\t1\n"):
-            self.assertRaisesRegex(OSError, "earlier version of bricklayer", settings.parse, later)
+            self.assertRaisesRegex(OSError, "earlier version .* restart shop`", settings.parse, "shop", later)
 
 
 class Jobs(InFolder):

@@ -54,7 +54,7 @@ class Application:
     def update(self, accepted: Callable[[], None] = lambda: None) -> None:
         """All that is likely to fail comes before the first container stops."""
         with self.lock:
-            new = settings.parse((settings.FOLDER / self.site.service).read_bytes().decode())
+            new = settings.parse(self.site.service, (settings.FOLDER / self.site.service).read_bytes().decode())
             by_name = podman.inspect(it.image for it in new.containers.values())
             images = {name: by_name[it.image] for name, it in new.containers.items()}
             wanted = {name: with_images(it, new.containers, images) for name, it in new.containers.items()}

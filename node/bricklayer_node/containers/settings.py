@@ -57,7 +57,7 @@ class Settings(NamedTuple):
         return text
 
 
-def parse(text: str) -> Settings:
+def parse(service: str, text: str) -> Settings:
     fields: dict[str, dict[str, Any]] = {}
     for line in text.split("\n")[:-1]:
         container, key, value = line.split("\t", 2)
@@ -69,5 +69,6 @@ def parse(text: str) -> Settings:
         it.keys() <= Definition.__annotations__.keys() for it in fields.values()
     )
     if not is_known:
-        raise OSError("an earlier version of bricklayer still runs the application: run `service restart`")
+        restart = f"bricklayer service restart {service}"
+        raise OSError(f"an earlier version of bricklayer still runs the application: run `{restart}`")
     return Settings(text, {name: Definition(name, **it) for name, it in fields.items()}, common["secrets"])

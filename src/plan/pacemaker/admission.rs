@@ -10,8 +10,10 @@ use crate::tools::corosync::Cmap;
 
 pub(super) fn assess(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     let (spec, pacemaker) = (cluster.cx.spec, cluster.pacemaker);
-    let wait_for =
-        |subject, node| cluster.wait(&subject, Verb::Admit, format!("Pacemaker to accept {node} as a member"));
+    let wait_for = |subject, node| {
+        let summary = format!("Pacemaker to accept {node} as a member (see `journalctl -u pacemaker` there)");
+        cluster.wait(&subject, Verb::Admit, summary)
+    };
     let is_new = |node: &&NodeName| pacemaker.state.member(node.as_str()).is_none() && can_join(cluster, node);
     if !pacemaker.has_dc_with_quorum() {
         // Without quorum there is no election.
