@@ -64,9 +64,8 @@ fn services_follow_their_database_through_requests_and_two_faults() {
     cluster.wait_for_backups(1);
     cluster.restore("latest").exits(0);
     assert_places([first, first, second]);
-    cluster.run(&format!("service relocate service01 --to {second}")).exits(0);
-    assert_places([second; 3]);
-    for command in ["service relocate web", "service restart service01"] {
+    // `web` stops while the database moves, and avoids its new node when it starts.
+    for command in [&format!("service relocate service01 --to {second}"), "service restart service01"] {
         cluster.run(command).exits(0);
         assert_places([second, second, first]);
     }
