@@ -77,7 +77,7 @@ fn two_empty_nodes_form_a_cluster_and_configuration_changes_take_effect() {
     again.exits(0).prints("no changes");
 
     a_token_change_takes_one_reload(&lab);
-    a_name_change_restarts_every_node(&lab);
+    a_name_change_is_refused(&lab);
     manual_edits_are_reverted_and_a_different_key_is_reported(&lab);
     the_cluster_recovers_from_a_total_power_loss(&lab);
 }
@@ -100,20 +100,20 @@ fn a_token_change_takes_one_reload(lab: &Lab) {
     lab.apply(&spec).exits(0).prints("no changes");
 }
 
-fn a_name_change_restarts_every_node(lab: &Lab) {
+fn a_name_change_is_refused(lab: &Lab) {
     let spec = cluster_spec(lab, "other", "{token: 5s}", "");
-    lab.bricklayer(&["apply", "--yes", &spec]).exits(3).prints("--allow disruptive");
-    assert_eq!(cmap_value(lab, "node01", "totem.cluster_name"), "lab");
-    lab.bricklayer(&["apply", "--yes", "--allow", "disruptive", &spec]).exits(0);
+    let refusal = "these nodes belong to cluster lab";
+    lab.apply(&spec).exits(3).prints(refusal);
+    lab.bricklayer(&["apply", "--yes", "--allow", "disruptive", &spec]).exits(3).prints(refusal);
     for node in NODES {
-        assert_eq!(cmap_value(lab, node, "totem.cluster_name"), "other");
+        assert_eq!(cmap_value(lab, node, "totem.cluster_name"), "lab");
     }
     assert_members(lab);
-    lab.apply(&spec).exits(0).prints("no changes");
+    lab.apply(&cluster_spec(lab, "lab", "{token: 5s}", "")).exits(0).prints("no changes");
 }
 
 fn manual_edits_are_reverted_and_a_different_key_is_reported(lab: &Lab) {
-    let spec = cluster_spec(lab, "other", "{token: 5s}", "");
+    let spec = cluster_spec(lab, "lab", "{token: 5s}", "");
     lab.sh("node02", "sed -i 's/5000/7000/' /etc/corosync/corosync.conf; systemctl disable corosync");
     lab.apply(&spec).exits(0);
     assert_eq!(lab.sh("node02", "systemctl is-enabled corosync pacemaker").trim(), "enabled\nenabled");
