@@ -113,7 +113,7 @@ fn status_and_apply_find_what_would_prevent_the_next_failover() {
         let unit = "[Service]\nExecStart=sleep infinity\n[Install]\nWantedBy=multi-user.target";
         lab.sh(node, &format!("echo '{unit}' >/etc/systemd/system/web.service && systemctl enable web"));
     }
-    cluster.edit("\n\nvolumes:", &format!("\n{THIRD_NODE}\n\nvolumes:"));
+    cluster.edit("\n\nfenceDevices:", &format!("\n{THIRD_NODE}\n\nfenceDevices:"));
     cluster.edit("\nfenceLevels:\n", &format!("{HYPERVISOR}\nfenceLevels:\n{THIRD_LEVELS}"));
     cluster.edit("[pdu]]", "[pdu], [hv]]");
     cluster.edit("services:\n  db:\n", SERVICES);
