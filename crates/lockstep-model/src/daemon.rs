@@ -76,7 +76,7 @@ const ACTIONS: [(&str, &[Operation]); 24] = {
         ("disconnect", &[Disconnect]),
         ("clear", &[ClearDirty, ClearBlame, SyncBrick, ReachCleared]),
         ("blame", &[Compare, BlameDirty, ReachNaming]),
-        ("named", &[FindLocks, SyncBrick, StopHealer, ReachNamed]),
+        ("named", &[SyncBrick, FindLocks, StopHealer, ReachNamed]),
         ("close", &[BlameDirty, ReleaseLocks, ReachClosing]),
         ("heal", &[SyncBrick, ReachHealing]),
         ("healed", &[ReachHealed]),

@@ -307,7 +307,7 @@ class Brick:
             self.set_lock(file, domain, SET_LOCK_AND_WAIT, WRITE_LOCK)
         except LinkError as error:
             if isinstance(error.__cause__, socket.timeout):
-                raise LockTimeout(f"GlusterFS's client does not release the file with the id {file}") from error
+                raise LockTimeout(f"GlusterFS's client did not release the file with the id {file}") from error
             raise
         try:
             yield

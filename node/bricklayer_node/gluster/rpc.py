@@ -106,6 +106,8 @@ class Connection:
             while (reply := self.receive()).numbers(">II") != (self.calls, 1):
                 pass
         except OSError as error:
+            # After a timeout, a further request could still get a lock, but no reply.
+            self.close()
             raise LinkError(f"lost the connection to {self.address}: {error}") from error
         if reply.number() != 0 or reply.numbers(">3I") != (0, 0, 0):
             raise LinkError(f"{self.address} has rejected procedure {procedure} of program {program}")

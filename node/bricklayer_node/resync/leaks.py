@@ -4,19 +4,22 @@ If a write arrives while the same file is being closed, the client can take its 
 (`afr_wakeup_same_fd_delayed_op`). A leaked lock looks like one in use, except in the pause, when none is in use.
 """
 
+import stat
 import sys
+from contextlib import suppress
 from uuid import UUID
 
 from . import marks, results
-from .replica import Replica, ids_in
+from .replica import Replica
 
 LIST = "locks"
 
 
 def locked_files(replica: Replica) -> list[UUID]:
-    marked = {file for key in (marks.DIRTY, marks.blame_key(replica)) for file in ids_in(marks.index(replica, key))}
-    domain = replica.config.replicate.name
-    return [file for file in marked if replica.has_handle(file.bytes) and replica.own.is_locked(file, domain)]
+    """A request about a directory can cost it its handle: see `handles.kept`."""
+    marked = (mark for key in (marks.DIRTY, marks.blame_key(replica)) for mark in marks.listed(replica, key))
+    files = {mark.file for mark in marked if stat.S_ISREG(mark.status.st_mode)}
+    return [file for file in files if replica.own.is_locked(file, replica.config.replicate.name)]
 
 
 def find(replicas: list[Replica]) -> None:
@@ -27,5 +30,7 @@ def find(replicas: list[Replica]) -> None:
 def release(replica: Replica) -> None:
     """Only in the pause. The healer would overwrite the writes of a client that relies on its lock."""
     for file in map(UUID, results.read(LIST).split()):
-        if replica.has_handle(file.bytes) and replica.own.break_lock(file):
-            print(f"released a lock that the client has leaked on {replica.handle(file)}", file=sys.stderr)
+        # The service may have deleted it.
+        with suppress(OSError):
+            if replica.has_handle(file.bytes) and replica.own.break_lock(file):
+                print(f"released a lock that the client has leaked on {replica.handle(file)}", file=sys.stderr)

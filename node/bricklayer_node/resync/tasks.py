@@ -2,6 +2,7 @@
 
 import errno
 import os
+import signal
 import sys
 import time
 from collections.abc import Callable
@@ -18,6 +19,8 @@ from .replica import Replica
 
 # Fewer failed passes in a row are normal while the service changes names.
 MOST_FAILED_PASSES = 5
+# GlusterFS's healer would wait for a leaked lock for good. After this time it ends, and the daemon starts ours again.
+GLUSTER_HEALER_SECONDS = 120
 # With the name of a file, these errors come from this node's disk.
 DAMAGE = (errno.EIO, errno.EBADMSG, errno.EUCLEAN)
 
@@ -73,6 +76,7 @@ def heal_data(replicas: list[Replica], log: str, *options: str) -> None:
         Path("stuck").touch()
         raise
     Path("progress").unlink(missing_ok=True)
+    signal.alarm(GLUSTER_HEALER_SECONDS)
     os.execvp("glusterfs", ["glusterfs", f"--log-file={log}", *options])
 
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use crate::lab::harness::{Lab, Release};
 use crate::lab::timing::failover::NODES;
+use crate::lab::timing::lockstep::bad_sectors::await_status;
 use crate::lab::timing::lockstep::checkpoints::VOLATILE;
 use crate::lab::timing::lockstep::cluster::Cluster;
 use crate::lab::timing::lockstep::faults::Fault;
@@ -178,11 +179,13 @@ fn the_pause_releases_a_leaked_lock() {
 /// The lock is like that of a repair, which the pause must not release.
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_healer_that_gets_no_lock_begins_again() {
+fn a_healer_that_gets_no_lock_begins_again_and_status_says_why() {
     let cluster = Cluster::deploy();
     let (client, (active, standby)) = (cluster.start_client(), cluster.active_and_standby());
     lock_changed_file(&cluster, [active, standby], i64::MAX);
-    cluster.wait_until(active, &format!("{DAEMON_LOG} | sed '1,/does not release/d' | grep ' heal: '"));
+    cluster.wait_until(active, &format!("{DAEMON_LOG} | sed '1,/did not release/d' | grep ' heal: '"));
+    sleep(Duration::from_secs(10));
+    await_status(&cluster, 2, "did not release the file");
     cluster.lab.sh(active, "systemctl stop holder");
     cluster.assert_undisturbed(client);
 }

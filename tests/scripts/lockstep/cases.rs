@@ -237,7 +237,7 @@ pub const CASES: &[ActionCase] = &[
     case(
         "named",
         "resyncing naming; finds_locks=true",
-        &["work find-locks sync", "? KILL healer", "? save step=named"],
+        &["work sync find-locks", "? KILL healer", "? save step=named"],
     ),
     case(
         "named",

@@ -19,6 +19,7 @@ do_claim() { write_record "$(next_epoch)" "$replica"; }
 do_release() { end_resync && write_record "$((epoch + 1))" both; }
 
 do_reopen() {
+  was_stuck=$stuck
   if is_paused; then
     echo "its pause took too long, at step $step/$peer_step with links $link/$peer_link" >"$volatile/problem"
     reaches_both || doubts_ports=true
@@ -31,7 +32,10 @@ do_adopt() {
   write_record "$peer_epoch" "$peer_holder" "$peer_since"
 }
 
-end_resync() { blamed_run=- cool_until=0 doubts_ports=false && rm -f -- "$volatile/problem" "$volatile/reason"; }
+end_resync() {
+  blamed_run=- cool_until=0 doubts_ports=false was_stuck=false
+  rm -f -- "$volatile/problem" "$volatile/reason"
+}
 
 # Pacemaker reports the result, as the fact `peer`. Whoever has turned its fencing off does not want this either.
 do_fence() {
@@ -128,7 +132,7 @@ do_blame() {
 
 # Syncing now leaves little for the pause.
 do_named() {
-  if $finds_locks; then work find-locks sync; else rm -f -- "$volatile/locks" && work sync; fi &&
+  if $finds_locks; then work sync find-locks; else rm -f -- "$volatile/locks" && work sync; fi &&
     finish_healer && step=named
 }
 

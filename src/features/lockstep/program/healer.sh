@@ -5,6 +5,8 @@
 # the marks that are left after that.
 # shellcheck disable=SC2034,SC2154
 
+was_stuck=false
+
 # print_healer_graph: prints a volfile for a self-heal daemon. It has no quorum, because with one it would also guess if
 # both bricks blame each other.
 print_healer_graph() {
@@ -29,7 +31,7 @@ print_healer_graph() {
 keep_healer() {
   if [ "$heals" = "$healer_heals" ] && ! has_ended "$healer"; then return; fi
   # The problem of the pause is over. That of a healer which has failed stays while the next one tries again.
-  if [ "$heals" = data ] && [ "$healer_heals" != data ]; then rm -f -- "$volatile/problem"; fi
+  if [ "$heals" = data ] && [ "$healer_heals" != data ] && ! $was_stuck; then rm -f -- "$volatile/problem"; fi
   finish_healer || return
   case $heals-$action in
     nothing-* | *-close) return ;;
