@@ -46,8 +46,10 @@ pub fn summary(status: &Status, label: Option<&str>, arguments: &SpecArguments, 
 
 /// Adds all notices about events, and as many reminders as fit.
 fn with_notices(page: &WrappedText, status: &Status, details: &str) -> String {
-    let (reminders, events): (Vec<_>, Vec<_>) = notices(status).partition(|it| status.reminders.contains(it));
-    let reminders: Vec<String> = past_failures(status).chain(reminders).collect();
+    let (mut reminders, mut events): (Vec<_>, Vec<_>) = notices(status).partition(|it| status.reminders.contains(it));
+    // A problem may ask to fix the cause of such a failure.
+    let place = if status.because.is_empty() { &mut reminders } else { &mut events };
+    place.splice(..0, past_failures(status));
     let text = |shown: usize| {
         let mut page = page.clone();
         let more = Some(reminders.len() - shown).filter(|more| *more > 0);

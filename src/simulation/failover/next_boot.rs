@@ -4,9 +4,11 @@ use std::time::Duration;
 
 use super::cluster::{Cluster, SMALL, assert_shows, replaced, report_text, with_three_nodes};
 use super::shapes::{Fencing, Layout, PAIR, Shape};
-use crate::model::{Health, NodeFailure, Request, Verdict};
+use crate::model::{Health, NodeFailure, Request, SpecArguments, Verdict};
 use crate::simulation::node;
 use crate::tools::corosync;
+use crate::view::TextStyle;
+use crate::view::status_summary::summary;
 
 #[test]
 fn a_retired_node_leaves_pacemaker_so_that_a_cold_start_does_not_wait_for_it() {
@@ -79,6 +81,7 @@ fn a_relocation_ends_as_soon_as_the_start_fails_and_shows_the_message_of_postgre
     assert!(report.verdict == Verdict::Blocked && report.took < Duration::from_secs(60), "{}", report_text(&report));
     assert_eq!(cluster.active_node(), Some(node("node01")));
     assert_shows(&cluster.status_text(), &[message]);
+    assert_shows(&summary(&cluster.status(), None, &SpecArguments::default(), TextStyle::plain()), &[message]);
 
     write(settings);
     assert!(cluster.plan().is_empty(), "the constraint of the relocation is gone:\n{}", cluster.plan_text());
