@@ -198,13 +198,13 @@ node_cut() {
   node_link "$node" down
   node_freeze "$node" 1
   disks_lose_unsynced "$(node_dir "$node")"
-  node_freeze "$node" 0
   node_kill "$node"
+  node_freeze "$node" 0
   loops_release "$(node_dir "$node")"
   watchdog_stop "$node"
 }
 
-# The disks lose power one after the other. No process may store its reaction to the first one on the next.
+# The disks lose power one after the other. No process may react to that, not even in the journal.
 node_freeze() {
   local group
   for group in $(node_groups "$1"); do
