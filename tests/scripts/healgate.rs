@@ -486,6 +486,17 @@ fn after_fencing_connections_to_the_lost_node_are_closed_and_the_gate_opens() {
 }
 
 #[test]
+fn fencing_closes_the_gate_at_once_if_it_leaves_too_few_bricks_for_a_quorum() {
+    for (quorum, gate) in [("1", "1"), ("2", "0")] {
+        let mut cluster = SandboxPair::started();
+        cluster.nodes[1].environment.push(("OCF_RESKEY_quorum", quorum.to_owned()));
+        cluster.lose_active_node();
+        cluster.notify_stop("post", "stonith", "");
+        assert_eq!(cluster.gates(), [None, Some(gate.to_owned())], "quorum {quorum}");
+    }
+}
+
+#[test]
 fn a_monitor_that_runs_during_fencing_does_not_stop_the_service_that_starts_afterwards() {
     let mut cluster = SandboxPair::started();
     cluster.lose_active_node();

@@ -102,14 +102,16 @@ has_other_replica() {
   [ -z "$siblings" ]
 }
 
-# has_quorum: whether a client on this node reaches enough bricks of every replica set.
-has_quorum() {
+# lacks_quorum: whether this node has bricks, and a client on it reaches too few bricks of a replica set.
+lacks_quorum() {
+  [ -n "$siblings" ] || return
   for set in $sets; do
     reached=0
     find_nodes "$set"
     for node in $found; do
       if reaches "$node"; then reached=$((reached + 1)); fi
     done
-    if [ "$reached" -lt "$quorum" ]; then return 1; fi
+    if [ "$reached" -lt "$quorum" ]; then return 0; fi
   done
+  return 1
 }

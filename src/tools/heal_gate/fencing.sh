@@ -54,6 +54,8 @@ fenced() {
   reopen "$1"
   host_of "$1"
   timeout 10 ss -tK dst "$host" >/dev/null 2>&1
+  # They have counted for the quorum. A mount before the next monitor could fail, and ban the service from this node.
+  if [ "$quorum" -gt 0 ] && ! is_mounted && lacks_quorum; then gate 0; fi
   change_permanent "$1" -D
 }
 

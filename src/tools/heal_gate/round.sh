@@ -99,7 +99,7 @@ round_without_quorum() {
 # mounted there.
 round_with_quorum() {
   settled=true open=1
-  if ! $mounted && [ -n "$siblings" ] && ! has_quorum; then open=0 settled=false; fi
+  if ! $mounted && lacks_quorum; then open=0 settled=false; fi
   gate "$open"
 }
 
