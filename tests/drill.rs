@@ -119,18 +119,6 @@ fn a_drill_measures_all_scenarios_and_the_cluster_keeps_the_result() {
 }
 
 #[test]
-#[ignore = "a slow variation; `tests/gate` runs it"]
-fn a_drill_and_its_clients_outlast_a_resync_that_exceeds_the_default_timeout() {
-    let cluster = Drilled::deploy(&quickstart());
-    // The resync after the reboot finds these files, and copies them in 90 minutes.
-    cluster.world(|world| {
-        world.nodes.values_mut().next().unwrap().directory_mut("/bricks/data/brick").unwrap().files += 270_000;
-    });
-    cluster.prints("drill db --yes --only power-off-active", 0, "% of this phase, about 1h");
-    cluster.assert_restored();
-}
-
-#[test]
 fn a_drill_reports_lost_writes_and_stops_there() {
     let cluster = Drilled::deploy(&quickstart().replace("/pgsql}", "/pgsql, settings: {synchronous_commit: off}}"));
     let report = cluster.drill("db", 1);
@@ -236,4 +224,20 @@ fn the_hint_after_a_killed_drill_names_the_service_of_that_drill() {
     cluster.signal_drill("KILL");
     cluster.prints("drill web --yes", 3, "bricklayer drill --clean db");
     cluster.prints("drill --clean web --yes", 3, "bricklayer drill --clean db");
+}
+
+mod soak {
+    use super::{Drilled, quickstart};
+
+    #[test]
+    #[ignore = "a slow variation; `tests/soak/simulation` runs it"]
+    fn a_drill_and_its_clients_outlast_a_resync_that_exceeds_the_default_timeout() {
+        let cluster = Drilled::deploy(&quickstart());
+        // The resync after the reboot finds these files, and copies them in 90 minutes.
+        cluster.world(|world| {
+            world.nodes.values_mut().next().unwrap().directory_mut("/bricks/data/brick").unwrap().files += 270_000;
+        });
+        cluster.prints("drill db --yes --only power-off-active", 0, "% of this phase, about 1h");
+        cluster.assert_restored();
+    }
 }

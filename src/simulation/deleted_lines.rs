@@ -225,7 +225,7 @@ fn other_nodes(sim: &Simulated, node: &Machine) -> Vec<Machine> {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn services_keep_running_and_fail_over_after_lines_of_their_spec_are_deleted() {
     let name = "services_keep_running_and_fail_over_after_lines_of_their_spec_are_deleted";
     check_seeds(12, failed_seeds::SPEC_DELETIONS, name, services_survive);

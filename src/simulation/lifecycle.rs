@@ -273,7 +273,7 @@ impl RandomLife {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn random_changes_with_interruptions_end_like_a_new_cluster() {
     check_seeds(2, failed_seeds::RANDOM_LIFE, "random_changes_with_interruptions_end_like_a_new_cluster", |seed| {
         let mut life = RandomLife::new(seed);

@@ -364,7 +364,7 @@ fn a_node_can_be_drained_and_resumed_without_pacemaker() {
 }
 
 #[test]
-#[ignore = "a slow variation; `tests/gate` runs it"]
+#[ignore = "a slow variation; `tests/soak/simulation` runs it"]
 fn a_relocation_to_a_node_that_has_just_booted_succeeds_only_if_the_service_runs_there() {
     let lost = Simulated::new(new_cluster());
     lost.world().cut_power(&node("node01"), Some(15_000));

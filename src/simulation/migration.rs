@@ -125,7 +125,7 @@ pub fn assert_survives_a_cold_start(cluster: &Cluster) {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn each_change_under_a_database_keeps_all_files_and_the_next_failover() {
     for (from, to) in [
         ("replica: 3 | 1a 2a 3a", "replica: 2, lockstep: true | 1a 2a | 3a"),
@@ -160,7 +160,7 @@ fn apply_allowing(cluster: &Cluster, risks: &[Risk]) -> String {
 }
 
 #[test]
-#[ignore = "a slow variation; `tests/gate` runs it"]
+#[ignore = "a slow variation; `tests/soak/simulation` runs it"]
 fn a_service_does_not_stop_for_a_change_that_is_not_allowed() {
     let lockstep = "replica: 2, lockstep: true | 1a";
     for (from, to) in [
@@ -193,7 +193,7 @@ fn a_database_stops_for_a_new_brick_or_translator() {
 }
 
 #[test]
-#[ignore = "a slow variation; `tests/gate` runs it"]
+#[ignore = "a slow variation; `tests/soak/simulation` runs it"]
 fn any_resource_that_is_declared_as_a_database_stops_for_a_new_brick_and_a_rebalance() {
     let resources = |keys| format!("{{mount: data}}, {{ocf: {{agent: heartbeat:Dummy{keys}}}}}");
     let mut cluster = with_files(&spec("replica: 3 | 1a 2a 3a", &resources("")));
@@ -207,7 +207,7 @@ fn any_resource_that_is_declared_as_a_database_stops_for_a_new_brick_and_a_rebal
 }
 
 #[test]
-#[ignore = "a slow variation; `tests/gate` runs it"]
+#[ignore = "a slow variation; `tests/soak/simulation` runs it"]
 fn a_run_without_permission_starts_the_service_that_an_interrupted_one_has_stopped() {
     let cluster = changing("replica: 3 | 1a 2a 3a", "replica: 2 | 1a 2a | 3a", DATABASE);
     let is_paused = |cluster: &Cluster| cluster.run("n1", "cibadmin -Q").contains("bricklayer-hold");
@@ -224,7 +224,7 @@ fn a_run_without_permission_starts_the_service_that_an_interrupted_one_has_stopp
 }
 
 #[test]
-#[ignore = "a slow variation; `tests/gate` runs it"]
+#[ignore = "a slow variation; `tests/soak/simulation` runs it"]
 fn a_database_cannot_start_while_its_files_move() {
     let cluster = changing("replica: 3 | 1a 2a 3a 2b 3b 4b", "replica: 3 | 1a 2a 3a | 2b 3b 4b", DATABASE);
     assert_eq!(cluster.request(Request::Disable(node("db"))).verdict, Verdict::UpToDate);
@@ -300,7 +300,7 @@ fn lose(cluster: &Cluster, name: &str) {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn a_node_with_a_brick_is_retired_in_one_run_alive_or_dead() {
     for (from, to) in [
         ("replica: 3, arbiter: 1 | 1a 2a 3a", "replica: 2 | 1a 2a"),
@@ -330,7 +330,7 @@ fn the_brick_of_a_retired_node_moves_in_several_operations() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn a_lost_brick_stays_if_the_others_may_lack_writes() {
     for (from, to, resources, reason) in [
         (
@@ -354,7 +354,7 @@ fn a_lost_brick_stays_if_the_others_may_lack_writes() {
 }
 
 #[test]
-#[ignore = "a slow variation; `tests/gate` runs it"]
+#[ignore = "a slow variation; `tests/soak/simulation` runs it"]
 fn a_rebalance_spreads_the_files_but_not_under_a_running_database() {
     let cluster = changing("replica: 3 | 1a 2a 3a", "replica: 3 | 1a 2a 3a 2b 3b 4b", DATABASE);
     let run = |request| report_text(&cluster.request(request));
@@ -374,7 +374,7 @@ fn a_rebalance_spreads_the_files_but_not_under_a_running_database() {
 }
 
 #[test]
-#[ignore = "a slow variation; `tests/gate` runs it"]
+#[ignore = "a slow variation; `tests/soak/simulation` runs it"]
 fn a_restore_does_not_start_a_database_that_is_stopped_for_its_volume() {
     let backup = "backups: {nightly: {service: db, password: {file: ./password}, repository: {directory: /backups}}}";
     let with_backup = |volume| spec(volume, DATABASE) + backup;
@@ -402,7 +402,7 @@ fn a_restore_does_not_start_a_database_that_is_stopped_for_its_volume() {
 }
 
 #[test]
-#[ignore = "a slow variation; `tests/gate` runs it"]
+#[ignore = "a slow variation; `tests/soak/simulation` runs it"]
 fn bricks_do_not_change_during_a_restore_of_this_or_an_earlier_release() {
     for mark in [("bricklayer-hold", "restore nightly"), ("bricklayer-restore", "nightly")] {
         let cluster = changing("replica: 3 | 1a 2a 3a", "replica: 3 | 1a 2a 3a 2b 3b 4b", DATABASE);
@@ -437,7 +437,7 @@ fn apply_with(cluster: &Cluster, approval: Option<Approval>, on_event: impl FnMu
 }
 
 #[test]
-#[ignore = "a slow variation; `tests/gate` runs it"]
+#[ignore = "a slow variation; `tests/soak/simulation` runs it"]
 fn one_approval_covers_the_new_options_of_the_mount() {
     for (from, to) in [
         ("replica: 3 | 1a 2a 3a", "replica: 3 | 1a 2a 4a | 3a"),
@@ -452,7 +452,7 @@ fn one_approval_covers_the_new_options_of_the_mount() {
 }
 
 #[test]
-#[ignore = "a slow variation; `tests/gate` runs it"]
+#[ignore = "a slow variation; `tests/soak/simulation` runs it"]
 fn watch_stops_a_service_only_once_for_a_change() {
     let cluster = changing("replica: 3 | 1a 2a 3a", "replica: 3 | 1a 2a 4a | 3a", DATABASE);
     let (mut pauses, mut exhausted) = (PastPauses::default(), BTreeMap::new());
@@ -469,7 +469,7 @@ fn watch_stops_a_service_only_once_for_a_change() {
 }
 
 #[test]
-#[ignore = "a slow variation; `tests/gate` runs it"]
+#[ignore = "a slow variation; `tests/soak/simulation` runs it"]
 fn a_database_stops_while_a_replaced_node_gets_another_path() {
     for (from, to) in [
         ("replica: 3 | 1a 2a 3a", "replica: 3 | 1a 2b 3a"),

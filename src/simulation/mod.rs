@@ -63,7 +63,7 @@ fn quickstart_spec() -> crate::desired::Spec {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn apply_converges_after_random_faults() {
     check_seeds(10, failed_seeds::RANDOM_FAULTS, "apply_converges_after_random_faults", |seed| {
         let (scenario, undisturbed) = Scenario::random_and_undisturbed(seed)?;
@@ -72,7 +72,7 @@ fn apply_converges_after_random_faults() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn running_every_command_twice_gives_the_same_cluster() {
     check_seeds(10, failed_seeds::RUN_TWICE, "running_every_command_twice_gives_the_same_cluster", |seed| {
         let (scenario, once) = Scenario::random_and_undisturbed(seed)?;
@@ -82,7 +82,7 @@ fn running_every_command_twice_gives_the_same_cluster() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn a_small_cluster_converges_after_a_fault_at_any_command() {
     check_seeds(60, &[], "a_small_cluster_converges_after_a_fault_at_any_command", |seed| {
         harness::with_paused_clock(SingleFault::of_seed(seed)?.converges())
@@ -90,7 +90,7 @@ fn a_small_cluster_converges_after_a_fault_at_any_command() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn a_pacemaker_cluster_is_created_without_fencing_and_converges_after_random_faults() {
     let name = "a_pacemaker_cluster_is_created_without_fencing_and_converges_after_random_faults";
     check_seeds(4, &[], name, |seed| {
@@ -100,7 +100,7 @@ fn a_pacemaker_cluster_is_created_without_fencing_and_converges_after_random_fau
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn the_first_plan_contains_every_step_to_create_a_cluster() {
     check_seeds(10, &[], "the_first_plan_contains_every_step_to_create_a_cluster", |seed| {
         let scenario = if seed.is_multiple_of(2) { Scenario::with_pacemaker(seed) } else { Scenario::small(seed) };
@@ -109,7 +109,7 @@ fn the_first_plan_contains_every_step_to_create_a_cluster() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn apply_converges_on_a_damaged_pacemaker_cluster() {
     check_seeds(14, failed_seeds::DAMAGED_PACEMAKER, "apply_converges_on_a_damaged_pacemaker_cluster", |seed| {
         let scenario = Scenario::damaged_with_pacemaker(seed);
@@ -118,7 +118,7 @@ fn apply_converges_on_a_damaged_pacemaker_cluster() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn the_same_inputs_give_the_same_plan_and_the_same_seed_gives_the_same_run() {
     check_seeds(10, &[], "the_same_inputs_give_the_same_plan_and_the_same_seed_gives_the_same_run", |seed| {
         let scenario = Scenario::random(seed);
@@ -130,7 +130,7 @@ fn the_same_inputs_give_the_same_plan_and_the_same_seed_gives_the_same_run() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn two_operators_never_change_the_cluster_at_the_same_time() {
     check_seeds(10, failed_seeds::TWO_OPERATORS, "two_operators_never_change_the_cluster_at_the_same_time", |seed| {
         let (scenario, alone) = Scenario::random_and_undisturbed(seed)?;
@@ -139,7 +139,7 @@ fn two_operators_never_change_the_cluster_at_the_same_time() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn applying_each_edit_of_a_spec_gives_the_same_cluster_as_applying_only_the_last() {
     check_seeds(10, &[], "applying_each_edit_of_a_spec_gives_the_same_cluster_as_applying_only_the_last", |seed| {
         harness::with_paused_clock(scenario::edits_lead_to_the_same_cluster(seed))
@@ -147,7 +147,7 @@ fn applying_each_edit_of_a_spec_gives_the_same_cluster_as_applying_only_the_last
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn a_rejected_command_or_an_unreadable_reply_blocks_only_dependent_steps() {
     check_seeds(
         10,

@@ -67,7 +67,7 @@ fn plan(sim: &Simulated, spec: &Spec) -> Plan {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn an_omitted_service_keeps_running_and_fails_over_until_it_is_set_to_absent() {
     for parts in [vec![CLUSTER, DATA, SERVICES], vec![CLUSTER, SERVICES], vec![CLUSTER]] {
         let spec = parse(&parts);

@@ -40,7 +40,7 @@ services:
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn no_step_follows_from_a_refused_change_of_a_volume() {
     // The deployed shape, and those that it cannot be changed to.
     let cases: [(usize, &[usize]); 4] = [(0, &[5, 6, 8]), (1, &[5, 6, 8]), (2, &[0, 1, 4, 5, 7, 8]), (3, &[2, 0])];

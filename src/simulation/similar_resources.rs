@@ -112,7 +112,7 @@ fn while_pacemaker_is_stopped_no_secret_is_written_for_a_similar_resource() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn resources_keep_their_ids_through_random_edits() {
     check_seeds(2, &[], "resources_keep_their_ids_through_random_edits", |seed| {
         let mut rng = Rng::new(seed);

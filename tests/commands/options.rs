@@ -196,36 +196,6 @@ fn long_commands_keep_their_longer_time_limits() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
-fn each_command_has_a_dry_run_that_changes_nothing_a_time_limit_and_json() {
-    for (line, schema, prepare) in CASES {
-        let folder = Folder::deployed();
-        prepare(&folder);
-        let before = folder.records();
-        assert!(!folder.run(&format!("{line} --dry-run"), 2).stdout.is_empty(), "{line}");
-        let dry_run = format!("{line} --dry-run --yes");
-        if *line == "apply" {
-            folder.json(&dry_run, 2, "plan");
-        } else {
-            let outcome = folder.json(&dry_run, 2, "outcome");
-            assert!(outcome["dryRun"] == true && outcome["actions"][0].is_string(), "{line}: {outcome}");
-        }
-        assert_eq!(folder.records(), before, "{line}");
-
-        let no_time = format!("{line} --yes --timeout 0s");
-        // A drill and a comparison begin even without time, so they get a cluster of their own.
-        match *schema {
-            "drill" => Folder::deployed().json(&no_time, 1, schema),
-            "verify" => Folder::deployed().json(&no_time, 2, "outcome"),
-            _ => folder.json(&no_time, 2, schema),
-        };
-        let document = folder.json(&format!("{line} --yes --timeout none"), 0, schema);
-        assert!(*schema != "outcome" || document["done"][0].is_object(), "{line}: {document}");
-        assert_ne!(folder.records(), before, "{line}");
-    }
-}
-
-#[test]
 fn a_dry_run_has_the_exit_codes_of_a_plan() {
     let folder = Folder::deployed();
     for line in ["node resume node01 --dry-run", "backup clean nightly --dry-run"] {
@@ -289,4 +259,38 @@ fn on_a_terminal_a_change_that_cannot_be_undone_needs_an_answer() {
     assert_eq!(folder.answer("key rotate authority", "y"), (Some(0), true));
     assert_eq!(folder.answer("key rotate corosync --yes", "n"), (Some(0), false));
     assert_eq!(folder.answer("service freeze db", "n"), (Some(0), false));
+}
+
+mod soak {
+    use super::{CASES, Folder};
+
+    #[test]
+    #[ignore = "a sweep; `tests/soak/simulation` runs it"]
+    fn each_command_has_a_dry_run_that_changes_nothing_a_time_limit_and_json() {
+        for (line, schema, prepare) in CASES {
+            let folder = Folder::deployed();
+            prepare(&folder);
+            let before = folder.records();
+            assert!(!folder.run(&format!("{line} --dry-run"), 2).stdout.is_empty(), "{line}");
+            let dry_run = format!("{line} --dry-run --yes");
+            if *line == "apply" {
+                folder.json(&dry_run, 2, "plan");
+            } else {
+                let outcome = folder.json(&dry_run, 2, "outcome");
+                assert!(outcome["dryRun"] == true && outcome["actions"][0].is_string(), "{line}: {outcome}");
+            }
+            assert_eq!(folder.records(), before, "{line}");
+
+            let no_time = format!("{line} --yes --timeout 0s");
+            // A drill and a comparison begin even without time, so they get a cluster of their own.
+            match *schema {
+                "drill" => Folder::deployed().json(&no_time, 1, schema),
+                "verify" => Folder::deployed().json(&no_time, 2, "outcome"),
+                _ => folder.json(&no_time, 2, schema),
+            };
+            let document = folder.json(&format!("{line} --yes --timeout none"), 0, schema);
+            assert!(*schema != "outcome" || document["done"][0].is_object(), "{line}: {document}");
+            assert_ne!(folder.records(), before, "{line}");
+        }
+    }
 }

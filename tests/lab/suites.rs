@@ -15,8 +15,7 @@ fn every_soak_test_belongs_to_a_suite() {
 
     #[expect(clippy::disallowed_methods, reason = "only the test program can list its tests")]
     let mut program = std::process::Command::new(std::env::current_exe().unwrap());
-    let list =
-        String::from_utf8(program.args(["--list", "--format=terse", "soak::"]).output().unwrap().stdout).unwrap();
+    let list = String::from_utf8(program.args(["--list", "--format=terse", MODULE]).output().unwrap().stdout).unwrap();
     for test in list.lines() {
         assert!(filters.iter().any(|filter| test.starts_with(filter)), "no script in tests/soak runs {test}");
     }

@@ -38,7 +38,7 @@ fn assert_moved_from(cluster: &Cluster, old: &str) {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn nothing_keeps_the_old_storage_address() {
     for shape in [PAIR, Shape(Layout::Pair { lockstep: false }, Fencing::Hypervisor), THREE] {
         let cluster = with_new_address(shape.deployed());
@@ -146,7 +146,7 @@ fn a_half_changed_cluster_does_not_start_and_can_go_back() {
 }
 
 #[test]
-#[ignore = "a slow variation; `tests/gate` runs it"]
+#[ignore = "a slow variation; `tests/soak/simulation` runs it"]
 fn the_others_start_if_a_node_is_lost_during_the_change() {
     let cluster = half_changed(THREE);
     cluster.sim.world().fence_modes.insert("hv".to_owned(), FenceMode::OnlyOff);

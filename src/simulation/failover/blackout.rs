@@ -95,7 +95,7 @@ fn a_standby_that_can_take_over_by_itself_keeps_the_other_replica() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn each_shape_is_recovered_without_any_one_node() {
     for (shape, _) in SHAPES {
         for dead in ["node01", "node02"] {
@@ -110,7 +110,7 @@ fn each_shape_is_recovered_without_any_one_node() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn a_survivor_that_had_gone_on_alone_is_recovered_and_a_node_that_returns_is_resynced() {
     for shape in [WITHOUT_LOCKSTEP, PAIR] {
         let cluster = shape.deployed();

@@ -63,7 +63,7 @@ fn a_management_controller_alone_covers_a_crash_but_not_a_pulled_plug() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn apply_shows_the_message_of_a_failing_fence_agent_and_is_not_up_to_date() {
     for (mode, message) in [
         (FenceMode::Fails, "fence_virsh: Failed: Unable to obtain correct plug status"),

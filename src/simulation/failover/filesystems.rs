@@ -57,7 +57,7 @@ fn the_mount_of_a_user_is_only_reported_with_the_file_to_edit() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn a_root_disk_without_room_degrades_the_cluster_and_blocks_nothing() {
     let cluster = Cluster::deployed(SMALL);
     for (size_mib, free_mib, fault, problem) in [

@@ -22,7 +22,7 @@ fn with_two_candidates() -> (Cluster, [Machine; 2]) {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn a_negative_total_score_keeps_a_service_off_a_node() {
     let expression = r##"<expression id="e" attribute="#uname" operation="ne" value="node01"/>"##;
     let rule = format!(r#"<rule id="r" score="-INFINITY">{expression}</rule>"#);

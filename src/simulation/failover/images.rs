@@ -174,7 +174,7 @@ fn nobody_else_mounts_the_volume_before_the_files_have_left_its_image() {
 
 /// After each interruption, the user either goes on or changes their mind.
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn a_move_can_be_interrupted_and_reversed_at_any_time() {
     let sides = [(plain(), (vec!["pgsql".to_owned()], false)), (with_image(), in_image())];
     for (from, to) in [(&sides[0], &sides[1]), (&sides[1], &sides[0])] {

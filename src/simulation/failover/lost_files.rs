@@ -97,27 +97,27 @@ fn check_all_losses(shape: Shape, names: &[&str], expected: &[&str]) {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn no_loss_on_the_active_node_of_a_pair_in_lockstep_waits_for_a_boot() {
     check_all_losses(PAIR, &["node01"], &["bricks-data.mount", "logs.mount", "lockstep-data.service", "/etc/hosts"]);
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn no_loss_on_a_node_with_a_watchdog_and_a_quorum_device_waits_for_a_boot() {
     let shape = Shape(Layout::PairWithQuorumDevice { lockstep: true }, Fencing::Watchdog);
     check_all_losses(shape, &["node02"], &["/etc/default/sbd", "corosync-qdevice.service", "authkey"]);
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn no_loss_on_a_node_with_a_heal_gate_waits_for_a_boot() {
     let shape = Shape(Layout::Pair { lockstep: false }, Fencing::Controller);
     check_all_losses(shape, &["node02"], &["healgate", "bricklayer/guard", "bricklayer/join", "secrets"]);
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn settings_of_sbd_that_would_fail_at_the_next_boot_are_reported() {
     let cases = [
         ("SBD_WATCHDOG_DEV=/dev/watchdog7", "the missing watchdog"),

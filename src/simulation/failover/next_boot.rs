@@ -108,7 +108,7 @@ fn a_unit_of_a_service_that_also_starts_at_boot_is_reported_and_disabled() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn a_daemon_that_does_not_start_at_boot_is_reported_and_enabled() {
     let with_device = Shape(Layout::PairWithQuorumDevice { lockstep: true }, Fencing::Hypervisor);
     let cases: [(&[&str], &str); 4] = [

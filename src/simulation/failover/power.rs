@@ -73,7 +73,7 @@ pub fn assert_healthy(cluster: &Cluster) {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn each_shape_stops_and_starts_without_fencing_with_or_without_a_power_cut() {
     for (shape, _) in SHAPES {
         for loses_power in [false, true] {
@@ -146,7 +146,7 @@ fn an_interrupted_stop_or_start_can_be_continued_or_cancelled_also_after_a_power
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn the_bricks_stop_only_after_the_heal() {
     for shape in [PAIR, THREE] {
         let cluster = shape.deployed();

@@ -61,7 +61,7 @@ fn an_undamaged_cluster_can_fail_over_and_does() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn a_damaged_cluster_fails_over_whenever_status_reports_that_it_can() {
     static SEEDS: AtomicU64 = AtomicU64::new(0);
     static READY: AtomicU64 = AtomicU64::new(0);

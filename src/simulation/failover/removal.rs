@@ -66,7 +66,7 @@ fn assert_deploys_again(cluster: &mut Cluster, text: &str) {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn all_objects_of_a_cluster_are_removed_in_one_run() {
     for shape in [PAIR, Shape(Layout::Pair { lockstep: false }, Fencing::Hypervisor)] {
         let mut cluster = shape.deployed();
@@ -102,7 +102,7 @@ fn fencing_stays_on_for_a_resource_that_bricklayer_does_not_manage() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn a_cluster_is_removed_and_deployed_again_on_its_data() {
     let without_lockstep = Shape(Layout::Pair { lockstep: false }, Fencing::ControllerThenSwitch);
     for shape in [without_lockstep, Shape(Layout::PairWithQuorumDevice { lockstep: true }, Fencing::Watchdog)] {

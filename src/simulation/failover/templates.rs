@@ -6,7 +6,7 @@ use crate::simulation::node;
 use crate::spec::{released_template as template, templates};
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn each_template_deploys_and_fails_over() {
     for name in templates::services() {
         let cluster = Cluster::deployed(&templates::text(name, "test").unwrap());
@@ -16,7 +16,7 @@ fn each_template_deploys_and_fails_over() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn a_service_whose_lines_are_deleted_keeps_its_users_and_secrets() {
     for name in ["samba", "container", "mariadb"] {
         let text = template(name);
@@ -62,7 +62,7 @@ fn a_container_cannot_fail_over_to_a_node_without_a_path_that_it_reads() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn a_new_machine_gets_all_that_the_service_needs() {
     for name in ["samba", "container"] {
         let cluster = Cluster::deployed(&template(name));

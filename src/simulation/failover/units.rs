@@ -16,7 +16,7 @@ fn deployed(written: &str, unit: &str) -> Cluster {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn each_kind_of_unit_that_pacemaker_manages_runs() {
     // The simulator has mount units only for volumes.
     let same = ["app.socket", "app@1.path", "app.timer.service"].map(|name| (name, name));

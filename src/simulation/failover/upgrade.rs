@@ -97,7 +97,7 @@ fn the_database_stays_on_the_old_release_until_it_is_converted_and_then_on_the_n
 }
 
 #[test]
-#[ignore = "a slow variation; `tests/gate` runs it"]
+#[ignore = "a slow variation; `tests/soak/simulation` runs it"]
 fn a_node_that_joined_without_the_new_server_is_probed_again() {
     let cluster = mixed(PAIR.deployed());
     cluster.converge();
@@ -112,7 +112,7 @@ fn a_node_that_joined_without_the_new_server_is_probed_again() {
 }
 
 #[test]
-#[ignore = "a slow variation; `tests/gate` runs it"]
+#[ignore = "a slow variation; `tests/soak/simulation` runs it"]
 fn with_three_nodes_the_database_can_fail_over_within_its_release() {
     let cluster = mixed(Shape(Layout::ThreeReplicas, Fencing::Hypervisor).deployed());
     assert_eq!(cluster.node_after(NodeFailure::Crash), Some(node("node03")));
@@ -124,7 +124,7 @@ fn with_three_nodes_the_database_can_fail_over_within_its_release() {
 }
 
 #[test]
-#[ignore = "a slow variation; `tests/gate` runs it"]
+#[ignore = "a slow variation; `tests/soak/simulation` runs it"]
 fn without_a_version_in_the_spec_only_the_collations_change() {
     let mut cluster = mixed(PAIR.deployed());
     cluster.edit(", version: 17", "");
@@ -177,7 +177,7 @@ fn an_interrupted_conversion_continues_also_after_a_power_cut_of_either_node() {
 }
 
 #[test]
-#[ignore = "a slow variation; `tests/gate` runs it"]
+#[ignore = "a slow variation; `tests/soak/simulation` runs it"]
 fn the_old_database_starts_again_if_the_converting_node_stays_off() {
     let cluster = mixed(PAIR.deployed());
     run_for(&cluster, 25);
@@ -232,7 +232,7 @@ fn what_would_fail_is_refused_while_the_database_still_runs() {
 }
 
 #[test]
-#[ignore = "a slow variation; `tests/gate` runs it"]
+#[ignore = "a slow variation; `tests/soak/simulation` runs it"]
 fn the_previous_version_brings_back_the_old_database_and_backups_follow_both_ways() {
     let mut cluster = PAIR.deployed();
     let backup = "backups: {nightly: {service: db, password: {file: ./password}, repository: {directory: /backups}}}";
@@ -263,7 +263,7 @@ fn a_service_with_a_ban_can_be_removed() {
 }
 
 #[test]
-#[ignore = "a slow variation; `tests/gate` runs it"]
+#[ignore = "a slow variation; `tests/soak/simulation` runs it"]
 fn peers_that_reject_each_other_are_repaired_and_the_op_version_is_raised_at_the_end() {
     let reboot_twice = |cluster: &Cluster| {
         for _ in 0..2 {

@@ -24,7 +24,7 @@ fn assert_fails(result: &Result<(), String>, violation: &str) {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn lockstep_keeps_every_acknowledged_write_after_any_faults_and_the_service_recovers() {
     let name = "lockstep_keeps_every_acknowledged_write_after_any_faults_and_the_service_recovers";
     check_seeds(10, &[failed_seeds::LOCKSTEP, failed_seeds::HEAL_GATE].concat(), name, |seed| {
@@ -48,7 +48,7 @@ fn without_lockstep_the_same_faults_let_the_service_use_a_stale_replica() {
 
 /// The promise assumes that fencing does not lie. So the checks must detect a loss of rows in lockstep, too.
 #[test]
-#[ignore = "a slow variation; `tests/gate` runs it"]
+#[ignore = "a slow variation; `tests/soak/simulation` runs it"]
 fn with_false_success_of_fencing_lockstep_loses_writes() {
     let lies = |seed| {
         let mut run = new_run(Fixture::in_lockstep(), seed);

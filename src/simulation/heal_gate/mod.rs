@@ -59,7 +59,7 @@ fn causes(fixture: &Fixture, removed: Option<GateRule>, expected: &[&str]) -> bo
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn the_heal_gate_prevents_a_start_from_a_stale_replica_after_any_faults_and_the_service_recovers() {
     let name = "the_heal_gate_prevents_a_start_from_a_stale_replica_after_any_faults_and_the_service_recovers";
     check_seeds(10, failed_seeds::HEAL_GATE, name, |seed| {
@@ -71,7 +71,7 @@ fn the_heal_gate_prevents_a_start_from_a_stale_replica_after_any_faults_and_the_
 /// the service, each on its own replica. Even then, no service starts from a replica that another member reports as
 /// stale. One instance stops when the nodes reconnect, and the cluster recovers unless it is in split-brain.
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn with_false_success_of_fencing_no_service_starts_from_a_replica_that_is_known_to_be_stale() {
     let name = "with_false_success_of_fencing_no_service_starts_from_a_replica_that_is_known_to_be_stale";
     check_seeds(10, failed_seeds::FALSE_FENCING, name, |seed| {
@@ -80,7 +80,7 @@ fn with_false_success_of_fencing_no_service_starts_from_a_replica_that_is_known_
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn the_simulated_agent_makes_the_same_decisions_as_the_script() {
     // Each seed has 25 events.
     check_seeds(

@@ -36,7 +36,7 @@ fn check(rule: Rule) -> Result<(), String> {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn each_rule_of_a_planner_or_request_prevents_harm() {
     let rules = Rule::ALL.iter().filter(|rule| !is_for_hazards(**rule));
     let failures: Vec<String> = rules.filter_map(|rule| check(*rule).err()).collect();

@@ -34,7 +34,7 @@ fn a_new_service_waits_for_a_database_that_does_not_exist_yet() {
 }
 
 #[test]
-#[ignore = "a slow variation; `tests/gate` runs it"]
+#[ignore = "a slow variation; `tests/soak/simulation` runs it"]
 fn a_dependent_restarts_after_each_interruption_of_its_database() {
     let mut cluster = Cluster::deployed(&(PAIR.text() + &app("after: [db]")));
     let is_later = |cluster: &Cluster| cluster.started("app-ip-2").unwrap().1 > cluster.started("db-nginx").unwrap().1;
@@ -56,7 +56,7 @@ fn a_dependent_restarts_after_each_interruption_of_its_database() {
 }
 
 #[test]
-#[ignore = "a sweep; `tests/gate` runs it"]
+#[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn nothing_waits_for_a_service_whose_dependency_is_disabled() {
     for keys in ["after: [db]", "with: db"] {
         let cluster = deployed(keys);
