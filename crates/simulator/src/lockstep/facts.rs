@@ -47,6 +47,8 @@ impl LockstepState {
             blames,
             client: self.phase(),
             mode: state.mode,
+            // No simulated client leaks a lock.
+            stuck: false,
             overdue: world.clock_ms > state.paused_ms + LONGEST_PAUSE_MS,
             cooling: world.clock_ms < state.cool_until_ms,
             peer: membership,

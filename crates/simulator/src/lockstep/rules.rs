@@ -100,6 +100,7 @@ pub struct Facts {
     pub mode: Mode,
     pub link: Link,
     pub overdue: bool,
+    pub stuck: bool,
     pub cooling: bool,
     pub peer: Peer,
     pub greeted: bool,
@@ -184,6 +185,7 @@ pub const RULES: &[Rule] = &[
     (Action::Close, Facts::both_have_sealed),
     (Action::Heal, Facts::names_are_healed),
     (Action::Healed, Facts::data_is_healed),
+    (Action::Reopen, Facts::healer_needs_pause),
     (Action::Sync, Facts::peer_has_healed),
     (Action::Release, Facts::peer_has_synced),
 ];
@@ -452,6 +454,10 @@ impl Facts {
 
     fn data_is_healed(&self) -> bool {
         self.is_source() && self.step == Step::Healing && self.brick != Brick::Down && !self.blames && !self.is_paused()
+    }
+
+    fn healer_needs_pause(&self) -> bool {
+        self.is_source() && self.step == Step::Healing && self.stuck
     }
 
     fn peer_has_healed(&self) -> bool {

@@ -52,6 +52,7 @@ variables! {
     mode: [Mode::Together, Mode::Alone, Mode::Paused],
     link: LINKS,
     overdue: BOOLS,
+    stuck: BOOLS,
     cooling: BOOLS,
     peer: [Peer::Member, Peer::Off, Peer::Unknown],
     greeted: BOOLS,
@@ -105,8 +106,8 @@ fn assert_same_decisions(sets: &[Facts]) {
     let mut input = tempfile::tempfile().unwrap();
     // The rules must read no unknown fact, and run no program.
     writeln!(input, "set -u\nPATH=/nonexistent\n{SCRIPT}").unwrap();
-    // A simulated comparison takes no time, so it needs no checkpoint and no index. No client leaks a lock.
-    writeln!(input, "checkpoint=none steady=true indexed=false peer_indexed=false stuck=false").unwrap();
+    // A simulated comparison takes no time, so it needs no checkpoint and no index.
+    writeln!(input, "checkpoint=none steady=true indexed=false peer_indexed=false").unwrap();
     for (assignments, _) in &lines {
         input
             .write_all(format!("{assignments}; decide; echo \"$action $asks $gate $cleans $compares\"\n").as_bytes())
