@@ -173,7 +173,7 @@ mod soak {
     #[test]
     #[ignore = "takes minutes"]
     fn every_dependency_and_safety_rule_of_the_planner_is_needed() {
-        if let Err(message) = mutations::check_all_detected(280, 59) {
+        if let Err(message) = mutations::check_all_detected(280, 60) {
             panic!("{message}");
         }
     }

@@ -32,6 +32,7 @@ fn scenario(number: u64, without_pacemaker: u64) -> Scenario {
         Some(56) => Scenario::with_new_link_monitor(),
         Some(57) => Scenario::without_arping(),
         Some(58) => Scenario::without_fence_secret(),
+        Some(59) => Scenario::with_database_enabled_at_boot(),
         Some(number) if number.is_multiple_of(48) => Scenario::with_pacemaker(number / 8).without_databases(),
         Some(number) if number.is_multiple_of(8) => Scenario::with_pacemaker(number / 8),
         Some(number) => Scenario::damaged_with_pacemaker(number),

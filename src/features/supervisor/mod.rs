@@ -17,7 +17,7 @@ use crate::observed::{PlanContext, systemd_units};
 use crate::plan::installation::activate;
 use crate::plan::planner::{Assessment, Planner};
 use crate::report::roles::Notices;
-use crate::tools::{node, pacemaker};
+use crate::tools::node;
 use files::UNIT;
 
 pub(super) struct Supervisor;
@@ -77,8 +77,6 @@ fn start(cx: &PlanContext<'_>, name: &NodeName, found: &Assessment) -> Option<St
     let is_outdated = units.get(systemd_units::PACEMAKER).is_some_and(|unit| unit.needs_reload)
         || written.iter().any(|condition| found.is_planned(condition));
     let step = activate((UNIT, name), "the supervisor", unit, is_outdated)?
-        .requires(conditions::file_written(files::PROGRAM.path, name))
-        // Its package depends on Python.
-        .requires(conditions::package_installed(name, pacemaker::DAEMON));
+        .requires(conditions::file_written(files::PROGRAM.path, name));
     Some(written.into_iter().fold(step, Step::requires))
 }

@@ -85,6 +85,11 @@ impl Scenario {
         scenario
     }
 
+    /// A Pacemaker cluster whose service gets a failover domain, while systemd would start its database at boot.
+    pub fn with_database_enabled_at_boot() -> Self {
+        Self::edited_and_damaged(Rng::new(0), Edit::DomainAdded, Damage::DatabaseEnabledAtBoot)
+    }
+
     fn edited_and_damaged(mut rng: Rng, edit: Edit, damage: Damage) -> Self {
         let template = SpecTemplate::random(&mut rng, edit);
         let (spec, earlier) = (template.spec(), template.before(edit).spec());
