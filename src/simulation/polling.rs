@@ -1,6 +1,7 @@
-//! Checks that a wait repeats only its own queries, and that a run still ends with a complete observation.
+//! Checks that a run sends no needless queries: a wait repeats only its own, but the run ends with a complete observation.
 
 use std::cell::Cell;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
 
 use super::harness::{self, ApplyOptions, RecordingTransport, apply, with_paused_clock};
@@ -45,6 +46,27 @@ impl Deployment {
 fn a_wait_for_a_service_repeats_only_the_query_for_its_state() {
     let Deployment { rounds, .. } = Deployment::run(LIMIT, |_| ());
     assert!(rounds.contains(&vec!["crm_mon"]), "{rounds:?}");
+}
+
+#[test]
+fn a_run_without_changes_asks_each_node_of_a_volume_only_once() {
+    let text = "
+        apiVersion: bricklayer/v1
+        cluster: files
+        transport: simulated
+        nodes: {node01: {}, node02: {}, node03: {}}
+        volumes: {data: {replica: 3, bricks: [node01:/bricks/data/a, node02:/bricks/data/a, node03:/bricks/data/a]}}
+        mounts: {data: {volume: data, path: /data}}";
+    let spec = crate::spec::from_bytes("files.yaml", text.into()).spec.expect("the spec is valid");
+    let sim = Simulated::new(cluster_gen::blank([&spec])).follow_time();
+    assert_eq!(harness::run(&sim, &spec, None).expect("there are no faults").verdict, Verdict::UpToDate);
+
+    let round_trips = AtomicUsize::new(0);
+    let count = || _ = round_trips.fetch_add(1, Relaxed);
+    let allow = &Allow::all();
+    let options = ApplyOptions { spec: &spec, allow, owner: "first", limit: LIMIT, request: None, approval: None };
+    with_paused_clock(apply(&RecordingTransport::new(&sim, &spec).before_each_batch(&count), &options, |_| ()));
+    assert_eq!(round_trips.into_inner(), spec.nodes.len());
 }
 
 #[test]

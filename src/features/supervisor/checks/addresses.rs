@@ -10,7 +10,7 @@ use crate::desired::rules::services::ServiceResource;
 use crate::desired::{Exception, Resource};
 use crate::features::neighbours::sockets;
 use crate::features::supervisor::files::PROGRAM;
-use crate::model::{Next, NodeName, ServiceName};
+use crate::model::{Next, NodeName, Observed, ServiceName};
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{PlanContext, programs};
 use crate::tools::node;
@@ -24,9 +24,12 @@ pub(super) struct AddressReport {
 }
 
 pub(super) fn observe(cx: &PlanContext<'_>) -> AddressReport {
-    let (mut report, pacemaker) = (AddressReport::default(), PacemakerState::observed(cx));
-    let running = pacemaker.known().map(|it| programs::of_running_services(cx, it)).unwrap_or_default();
-    for (name, node, seen) in running {
+    let mut report = AddressReport::default();
+    // Without Pacemaker, the search for a member would ask one node after the other.
+    let Some(Observed::Known(pacemaker)) = cx.spec.has_manager().then(|| PacemakerState::observed(cx)) else {
+        return report;
+    };
+    for (name, node, seen) in programs::of_running_services(cx, &pacemaker) {
         let Some(seen) = seen.known() else { continue };
         for resource in &cx.spec.services[name].resources {
             let Resource::Ip(ip) = resource else { continue };
