@@ -65,6 +65,19 @@ fn a_node_that_is_fenced_on_request_may_be_on_again_before_the_others_miss_it() 
 }
 
 #[test]
+fn a_fence_test_is_one_fencing_also_if_the_cluster_asks_for_it_meanwhile() {
+    let result = |client| {
+        format!("event 112 pacemaker-fenced Operation_'reboot'_targeting_node02_by_node01_for_{client}:_OK_(Done)")
+    };
+    let [requested, merged] = ["stonith-admin.28@node01", "pacemaker-controld.12@node01_(merged)"].map(result);
+    let mut node01 = lines(&["boot 1 200", &controller(110, "node02", "lost"), &requested, &merged]);
+    node01.stdout = node01.stdout.replace("stonith-admin", "stonith_admin");
+    let past = history_of(&[("node01", node01), ("node02", lines(&["boot 1 107", "boot 111 200"]))]);
+    let [fencing] = &past.absences[0].fencing[..] else { panic!("{past:#?}") };
+    assert!(fencing.on_request);
+}
+
+#[test]
 fn of_two_nodes_that_lose_their_connection_the_fenced_one_counts_as_lost() {
     let fenced = "event 109 pacemaker-fenced Operation_'reboot'_targeting_node01_by_node02_for_x@node02:_OK_(complete)";
     let past = history_of(&[

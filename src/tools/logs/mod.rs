@@ -167,7 +167,8 @@ fn parse_event(daemon: &str, text: &str) -> Option<PacemakerEvent> {
     let (action, rest) = rest.split_once("' targeting ")?;
     let (node, rest) = rest.split_once(" by ")?;
     let (by, rest) = rest.split_once(" for ")?;
-    let (client, outcome) = rest.split_once(": ")?;
+    // Requests that arrive during a fencing are merged into it, and each logs its result again.
+    let (client, outcome) = rest.split_once(": ").filter(|(client, _)| !client.ends_with(" (merged)"))?;
     Some(PacemakerEvent::Fenced {
         node: node.to_owned(),
         action: action.to_owned(),
