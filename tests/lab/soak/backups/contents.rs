@@ -46,10 +46,10 @@ fn assert_gives_back(release: Release) {
     sh("rm d/*.raw");
     let churn = "while :; do mkdir -p /shared/c/{1..9}/d; touch /shared/c/{1..9}/{f,d/f}; rm -r /shared/c/*; done";
     cluster.lab.sh("node02", &format!("systemd-run --unit churn bash -c '{churn}'"));
-    let errors: String =
-        (0..5).map(|_| sh(&format!("{SCHEDULED} && cat /run/bricklayer-backup/nightly/errors"))).collect();
-    // restic 0.18 skips most of these files without a message.
-    assert!(matches!(release, Release::Trixie) || errors.contains("error: "), "no file has vanished");
+    let loses_file = || sh(&format!("{SCHEDULED} && cat /run/bricklayer-backup/nightly/errors")).contains("error: ");
+    let losses = (0..5).filter(|_| loses_file()).count();
+    // Only some backups coincide with a deletion. restic 0.18 skips most of these files without a message.
+    assert!(matches!(release, Release::Trixie) || losses > 0 || (0..60).any(|_| loses_file()), "no file has vanished");
     cluster.lab.sh("node02", "systemctl stop churn");
 
     sh(&format!("head -c 50M /dev/urandom >old; {SCHEDULED}; rm old; {SCHEDULED}; head -c 30M /dev/urandom >new"));
