@@ -54,7 +54,9 @@ fn assert_restores(release: Release, server: &str) {
     lab.sh("node02", "rm -r /shared/d && echo 3 >/shared/later");
 
     let beside = ["backup", "restore", "nightly", "--to", "latest", "--beside", "--only"];
-    lab.bricklayer(&[&beside[..], &["missing", &cluster.spec]].concat()).exits(1).prints("does not contain");
+    lab.bricklayer(&[&beside[..], &["missing", &cluster.spec]].concat())
+        .exits(1)
+        .prints("no backup contains `missing`");
     lab.bricklayer(&[&beside[..], &["d/a $b*", &cluster.spec]].concat()).exits(0);
     assert_eq!(lab.sh("node01", "find /var/cache/bricklayer/nightly/beside/data -type f -exec cat {} +"), "1\n");
     cluster.run("backup clean nightly").exits(0);
