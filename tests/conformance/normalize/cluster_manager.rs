@@ -32,7 +32,7 @@ pub fn stdout(command: &Command, text: &str) -> String {
             sorted(&sorted(&text, &["lrm_resource"]), &["lrm", "transient_attributes"])
         }
         "crm_mon" => sorted(&by_line(text, mon_line), &["resource_history"]),
-        "check-cib" => simulation(text),
+        "check-cib" => with_orphans_sorted(&simulation(text)),
         "corosync-cmapctl" => by_line(text, cmap_line),
         "ip" => by_line(text, interface_line),
         "query-server" => by_line(text, server_line),
@@ -83,6 +83,12 @@ fn simulation(text: &str) -> String {
     };
     let text = kept.fold(String::new(), |text, line| text + &named(line) + "\n");
     text.replace("  <transition>\n  </transition>\n", "  <transition/>\n")
+}
+
+/// Sorts the resources and actions of a simulation with orphans, which run but are no longer configured. Pacemaker lists
+/// them in the order in which their probes ended. Configured resources have a fixed order, which is compared.
+fn with_orphans_sorted(text: &str) -> String {
+    if text.contains(r#" orphaned="true""#) { sorted(text, &["resource", "rsc_action"]) } else { text.to_owned() }
 }
 
 fn cib_line(line: &str) -> String {
@@ -167,4 +173,16 @@ fn keep_attributes(line: &str, names: &[&str]) -> String {
     let indent = &line[..line.len() - line.trim_start().len()];
     let end = if line.ends_with("/>") { "/>" } else { ">" };
     format!("{indent}{head}{}{end}", names.iter().filter_map(value).collect::<String>())
+}
+
+#[test]
+fn the_order_of_resources_matters_unless_they_are_orphans() {
+    let normalized = |orphaned: bool, ids: [&str; 2]| {
+        let resources = ids.map(|id| format!("<resource id=\"{id}\" orphaned=\"{orphaned}\">\n<node/>\n</resource>\n"));
+        let actions = ids.map(|id| format!("<rsc_action action=\"stop\" resource=\"{id}\"/>\n"));
+        with_orphans_sorted(&format!("{}<actions>\n{}</actions>\n", resources.concat(), actions.concat()))
+    };
+    assert_eq!(normalized(true, ["ip", "mount"]), normalized(true, ["mount", "ip"]));
+    assert_ne!(normalized(true, ["ip", "mount"]), normalized(true, ["ip", "postgresql"]));
+    assert_ne!(normalized(false, ["ip", "mount"]), normalized(false, ["mount", "ip"]));
 }
