@@ -13,6 +13,11 @@ use serde::Serialize;
 pub enum Severity {
     /// bricklayer makes no changes until the error is fixed.
     Error,
+    /// An error that spares what is deployed already: `validate` fails, and a plan does not set the thing up, but a
+    /// cluster that has it can still be observed and operated.
+    #[serde(rename = "error")]
+    #[schemars(skip)]
+    ErrorIfNew,
     /// A possible problem that does not block changes.
     Warning,
 }
@@ -141,6 +146,17 @@ impl Findings {
     /// Adds an error. While there is an error, bricklayer changes nothing.
     pub fn error(&mut self, path: SpecPath, code: &'static str, message: impl Into<String>, hint: impl Into<String>) {
         self.push(Severity::Error, path, code, message.into(), hint.into());
+    }
+
+    /// Adds an error about something that earlier releases have deployed. See [`Severity::ErrorIfNew`].
+    pub fn error_if_new(
+        &mut self,
+        path: SpecPath,
+        code: &'static str,
+        message: impl Into<String>,
+        hint: impl Into<String>,
+    ) {
+        self.push(Severity::ErrorIfNew, path, code, message.into(), hint.into());
     }
 
     pub fn warn(&mut self, path: SpecPath, code: &'static str, message: impl Into<String>, hint: impl Into<String>) {

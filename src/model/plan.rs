@@ -52,6 +52,14 @@ pub struct Intent {
     pub copy: SpecCopy,
 }
 
+impl Intent {
+    /// Whether this run gives a deployed cluster the defaults that need a pause or lock somebody out.
+    #[must_use]
+    pub fn takes_new_defaults(&self) -> bool {
+        self.request.is_none() && self.allow.permits(Risk::Disruptive)
+    }
+}
+
 /// A one-time request from the command line. It is planned like a change of the spec, so that all safety rules apply.
 ///
 /// A procedure stores requests, so their names in JSON must stay.

@@ -14,6 +14,7 @@ pub(crate) mod holds;
 pub(crate) mod installation;
 mod log_files;
 mod mounts;
+pub(crate) mod new_default;
 mod nodes;
 mod order;
 pub(crate) mod pacemaker;

@@ -25,7 +25,8 @@ pub const MAX_SHOWN: usize = 50;
 pub fn human(source: &Source, findings: &[Located], colour: bool) -> String {
     let renderer = if colour { Renderer::styled() } else { Renderer::plain() }.term_width(WIDTH);
     let with = |severity| findings.iter().enumerate().filter(move |(_, located)| located.finding.severity == severity);
-    let shown: BTreeMap<_, _> = with(Severity::Error).chain(with(Severity::Warning)).take(MAX_SHOWN).collect();
+    let worst_first = [Severity::Error, Severity::ErrorIfNew, Severity::Warning].into_iter().flat_map(with);
+    let shown: BTreeMap<_, _> = worst_first.take(MAX_SHOWN).collect();
     let mut text = String::new();
     for located in shown.values() {
         text.push_str(&renderer.render(&groups(located.source(source), located)));
@@ -40,7 +41,7 @@ pub fn human(source: &Source, findings: &[Located], colour: bool) -> String {
 fn groups<'a>(source: &'a Source, located: &'a Located) -> Vec<Group<'a>> {
     let finding = &located.finding;
     let level = match finding.severity {
-        Severity::Error => Level::ERROR,
+        Severity::Error | Severity::ErrorIfNew => Level::ERROR,
         Severity::Warning => Level::WARNING,
     };
     let prefix = "warning[]: ".len() + finding.code.len();
@@ -96,7 +97,7 @@ fn wrapped(text: &str, width: usize) -> String {
 #[must_use]
 pub fn summary(files: &[(&Source, &[Located])]) -> String {
     let count = |severity| files.iter().flat_map(|(_, all)| *all).filter(|l| l.finding.severity == severity).count();
-    let (errors, warnings) = (count(Severity::Error), count(Severity::Warning));
+    let (errors, warnings) = (count(Severity::Error) + count(Severity::ErrorIfNew), count(Severity::Warning));
     let mut text = match files {
         [(source, _)] => source.name.clone(),
         _ => many(files.len(), "file"),

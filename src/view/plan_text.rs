@@ -107,7 +107,7 @@ pub fn heading(cluster: &str, label: Option<&str>) -> String {
 fn write_finding(page: &mut WrappedText, finding: &Finding) {
     let Finding { path, severity, code, message, hint } = finding;
     let (word, paint) = match severity {
-        Severity::Error => ("error:", Paint::Bad),
+        Severity::Error | Severity::ErrorIfNew => ("error:", Paint::Bad),
         Severity::Warning => ("warning:", Paint::Warn),
     };
     let place = if path.0.is_empty() { String::new() } else { format!("{path}:") };

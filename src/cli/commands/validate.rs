@@ -68,7 +68,7 @@ pub fn run(args: &ValidateArgs, ui: &mut Ui) -> Result<Exit, CliError> {
             ui.data(&format!("{}\n", diagnostics::summary(&files)))?;
         }
     }
-    let has_errors = |file: &LoadedSpec| file.findings.iter().any(|found| found.finding.severity == Severity::Error);
+    let has_errors = |file: &LoadedSpec| file.findings.iter().any(|found| found.finding.severity != Severity::Warning);
     Ok(if loaded.iter().any(has_errors) { Exit::Error } else { exit })
 }
 
