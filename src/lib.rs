@@ -8,7 +8,7 @@ pub mod cli;
 pub mod desired;
 mod drill;
 pub(crate) mod features;
-pub mod import;
+mod import;
 mod input;
 pub mod model;
 pub mod observed;

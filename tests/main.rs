@@ -14,7 +14,6 @@ mod import;
 mod input;
 mod lab;
 mod layers;
-mod lost_spec;
 mod maintenance;
 mod notify;
 mod outage_history;

@@ -64,11 +64,6 @@ pub(crate) fn fence_option(device: &FenceDeviceName, option: &str) -> (String, S
     }
 }
 
-/// The files with the secret `option`, one for each resource of the device.
-pub(crate) fn fence_paths(name: &FenceDeviceName, device: &FenceDevice, option: &str) -> Vec<String> {
-    fence_ids::resource_ids(name, device).iter().map(|resource| fence_path(name, resource, option)).collect()
-}
-
 fn fence_path(device: &FenceDeviceName, resource: &str, option: &str) -> String {
     let (_, pointer) = fence_option(device, option);
     if pointer == CIB_SECRET { cib_secret_path(resource, option) } else { own_path(device, option) }
@@ -78,6 +73,6 @@ fn own_path(device: &FenceDeviceName, option: &str) -> String {
     format!("/etc/bricklayer/secrets/{device}.{option}")
 }
 
-pub(crate) fn cib_secret_path(resource: &str, parameter: &str) -> String {
+fn cib_secret_path(resource: &str, parameter: &str) -> String {
     format!("{CIB_SECRETS}/{resource}/{parameter}")
 }

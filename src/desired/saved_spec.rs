@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Corosync, FailoverDomain, FenceDevice, FenceLevels, Fencing, Mount, MountState, QuorumDevice, Service, Spec,
-    TransportSpec, Volume, Watchdog, agent_secrets,
+    Volume, Watchdog, agent_secrets,
 };
 use crate::model::{ClusterName, DomainName, FenceDeviceName, MountName, NodeName, ServiceName, VolumeName};
 
@@ -85,24 +85,6 @@ impl SavedSpec {
         }
         saved.services = saved.services.into_iter().map(|(name, it)| (name, without_references(it))).collect();
         Some(saved)
-    }
-
-    /// A spec with only the saved sections, and without nodes. `None` if the name of the cluster is missing.
-    pub(crate) fn to_spec(&self, transport: TransportSpec) -> Option<Spec> {
-        let saved = self.clone();
-        Some(Spec {
-            corosync: saved.corosync,
-            quorum_device: saved.quorum_device,
-            fence_devices: saved.fence_devices,
-            fence_levels: saved.fence_levels,
-            watchdog: saved.watchdog,
-            fencing: saved.fencing,
-            failover_domains: saved.failover_domains,
-            services: saved.services,
-            mounts: saved.mounts,
-            volumes: saved.volumes,
-            ..Spec::new(saved.cluster?, transport)
-        })
     }
 
     /// JSON in printable ASCII, because Pacemaker 2.1 damages other characters.
@@ -198,7 +180,9 @@ mod tests {
             "services": {"web": {"resources": [
                 {"systemd": {"unit": "nginx", "files": {"/etc/key": {"secret": {"env": "TOKEN"}}}}}
             ]}}}"#;
-        let spec = SavedSpec::read(text).unwrap().to_spec(TransportSpec::Simulated).unwrap();
+        let SavedSpec { cluster, fence_devices, services, .. } = SavedSpec::read(text).unwrap();
+        let empty = Spec::new(cluster.unwrap(), crate::desired::TransportSpec::Simulated);
+        let spec = Spec { fence_devices, services, ..empty };
         assert_eq!((spec.fence_devices.len(), spec.services.len()), (1, 1));
         assert!(crate::desired::secrets(&spec).is_empty());
     }

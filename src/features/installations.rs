@@ -1,6 +1,6 @@
 //! All that bricklayer puts on a node.
 //!
-//! Retiring a node, removing a cluster, comparing saved plans, the overview of a plan and the table in the manual follow
+//! Retiring a node, removing a cluster, the overview of a plan and the table in the manual follow
 //! from this list. The scripts, and so the simulator, get it as their input.
 
 use std::sync::LazyLock;
@@ -76,7 +76,7 @@ pub(super) static OF_MEMBER: LazyLock<String> =
     LazyLock::new(|| owned(&ALL.iter().map(Installation::of_retired_node).collect::<Vec<_>>()));
 
 /// Whether the text of this file depends on the release of bricklayer.
-pub(crate) fn is_of_release(path: &str) -> bool {
+fn is_of_release(path: &str) -> bool {
     let is_fixed = ALL.iter().flat_map(|it| it.files).any(|file| file.path == path);
     is_fixed
         || [guard::UNIT_FILE, nfs::config::ADDRESSES_FILE].contains(&path)

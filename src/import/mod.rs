@@ -3,7 +3,6 @@
 //! Everything here is a pure function of the configuration. The command line reads the files, and writes the result.
 
 pub(crate) mod cluster_conf;
-pub mod deployed;
 pub(crate) mod draft;
 pub(crate) mod element_log;
 mod excerpt;

@@ -41,9 +41,6 @@ pub trait Cluster {
     /// Limits all later plans to the steps for one user request, such as a drain, instead of the whole spec.
     fn request(&mut self, request: Request);
 
-    /// Makes all later plans close no volume and move none to lockstep, unless the spec asks for it.
-    fn ignore_new_defaults(&mut self) {}
-
     /// Observes the nodes and makes a plan.
     fn plan<'a>(&'a mut self, allow: &'a Allow) -> LocalBoxFuture<'a, Plan>;
 

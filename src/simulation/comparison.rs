@@ -135,10 +135,9 @@ pub fn diff(a: &NormalizedState, b: &NormalizedState) -> String {
     only_in("- ", a, b) + &only_in("+ ", b, a)
 }
 
-/// The path and text of each file that survives a reboot. Corosync's key is random, so only its mode is compared. The
-/// saved originals show which files earlier specs had.
+/// The path and text of each file that survives a reboot. Corosync's key is random, so only its mode is compared.
 fn persistent_files(node: &Node) -> impl Iterator<Item = (&String, &String)> {
-    let files = node.files.iter().filter(|(path, _)| !path.starts_with("/run/") && !path.starts_with("/var/backups/"));
+    let files = node.files.iter().filter(|(path, _)| !path.starts_with("/run/"));
     files.map(|(path, file)| (path, if path == "/etc/corosync/authkey" { &file.mode } else { &file.text }))
 }
 

@@ -193,8 +193,6 @@ const SCRIPTS_WITHOUT_STEPS: &[&str] = &[
     "restart-program",
     "query-failure",
     "check-samba-settings",
-    // It prints the files of a whole cluster. `tests/scripts` tests it, and the lab's test of backups runs it.
-    "query-deployment",
     // They need bricklayer on the nodes. `tests/scripts` tests them, and `tests/soak/controls` runs them.
     "attend",
     "query-controls",

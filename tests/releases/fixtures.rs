@@ -1,7 +1,7 @@
 //! Opens the specs, saved plans and state folders that each release wrote. `record` adds those of a new release.
 
 use std::fs;
-use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::process::Output;
 
@@ -207,41 +207,37 @@ fn a_deployed_cluster_is_taken_over_without_a_restart_and_can_fail_over() {
 }
 
 #[test]
-fn a_saved_plan_deploys_a_new_cluster() {
+fn a_saved_plan_that_differs_runs_nothing_until_it_is_saved_again() {
     for fixture in Fixture::all() {
-        fs::remove_dir_all(fixture.path("state")).unwrap();
-        fixture.expect(0, "apply --yes --plan new.plan", "service.yaml");
-        assert!(fixture.expect(0, "service list", "service.yaml").contains("db node01 started"));
-    }
-}
+        let (started, journal) = (fixture.start_times(), fixture.read("state/service/journal"));
+        let refusal = fixture.refusal("apply --yes --plan changed.plan", "changed.yaml");
+        let shown = ["by another version of bricklayer; nothing was run", "plan --out changed.plan"];
+        assert!(shown.iter().all(|it| refusal.contains(it)), "{refusal}");
+        assert_eq!(fixture.read("state/service/journal"), journal);
 
-#[test]
-fn a_saved_plan_changes_a_deployed_cluster_without_a_restart() {
-    for fixture in Fixture::all() {
-        let started = fixture.start_times();
-        fixture.expect(0, "apply --yes --plan changed.plan", "changed.yaml");
+        fixture.expect(2, "plan --out changed.plan", "changed.yaml");
+        fixture.run("apply --yes --plan changed.plan", "changed.yaml");
         assert_has_team(&fixture.world("service"));
         assert_eq!(fixture.start_times(), started);
     }
 }
 
 #[test]
-fn a_saved_plan_with_a_blocked_step_runs_its_other_steps() {
+fn each_saved_plan_opens_with_all_its_steps() {
     for fixture in Fixture::all() {
-        let report = fixture.json("apply --yes -o json --plan degraded.plan", "degraded.yaml");
-        assert_eq!(report["verdict"], "blocked", "{report}");
-        assert_has_team(&fixture.world("degraded"));
-    }
-}
-
-#[test]
-fn a_saved_plan_outlasts_new_programs_for_backups_images_and_exports() {
-    let fixtures: Vec<Fixture> = Fixture::all().filter(|it| it.path("backed-up.plan").exists()).collect();
-    assert!(!fixtures.is_empty());
-    for fixture in fixtures {
-        fs::set_permissions(fixture.path("password"), fs::Permissions::from_mode(0o600)).unwrap();
-        fixture.expect(0, "apply --yes --plan backed-up.plan", "backed-up.yaml");
-        assert_has_team(&fixture.world("backed-up"));
+        // No step of this cluster is like a saved one, so the refusal lists them all.
+        let has_plan = |(plan, _): &(&str, &str)| fixture.path(plan).exists();
+        let plans = [("new.plan", "service"), ("degraded.plan", "degraded"), ("backed-up.plan", "backed-up")];
+        for (plan, cluster) in plans.into_iter().filter(has_plan) {
+            let spec =
+                format!("apiVersion: bricklayer/v1\ncluster: {cluster}\ntransport: simulated\nnodes: {{a: {{}}}}\n");
+            fs::write(fixture.path("other.yaml"), spec).unwrap();
+            fs::remove_dir_all(fixture.path("state").join(cluster)).unwrap();
+            let refusal = fixture.refusal(&format!("apply --yes --plan {plan}"), "other.yaml");
+            for step in serde_json::from_str::<Value>(&fixture.read(plan)).unwrap()["steps"].as_array().unwrap() {
+                assert!(refusal.contains(&format!("({})", step["id"].as_str().unwrap())), "{}: {refusal}", step["id"]);
+            }
+        }
     }
 }
 
@@ -252,43 +248,10 @@ fn assert_has_team(world: &World) {
 }
 
 #[test]
-fn a_saved_plan_is_refused_after_a_change_of_the_spec() {
-    for fixture in Fixture::all() {
-        let refuses = |plan: &str, spec: &str, (from, to): (&str, &str), step: &str| {
-            fixture.replace(spec, from, to);
-            let refusal = fixture.refusal(&format!("apply --yes --plan {plan}"), spec);
-            assert!(refusal.contains("the plan has changed") && refusal.contains(step), "{to}: {refusal}");
-            fixture.replace(spec, to, from);
-        };
-        let timeouts = ("dataDir: /data/pgsql", "timeouts: {monitor: 95s}, dataDir: /data/pgsql");
-        refuses("changed.plan", "changed.yaml", ("sales", "support"), "(volume/data/set)");
-        refuses("changed.plan", "changed.yaml", ("sales", "sales, network.ping-timeout: 30"), "(volume/data/set)");
-        refuses("changed.plan", "changed.yaml", timeouts, "(cib/service/configure)");
-        fs::remove_dir_all(fixture.path("state")).unwrap();
-        refuses("new.plan", "service.yaml", ("7.99/", "7.98/"), "(cib/service/configure)");
-        refuses("new.plan", "service.yaml", timeouts, "(cib/service/configure)");
-    }
-}
-
-#[test]
-fn a_saved_plan_is_refused_after_a_change_of_the_cluster() {
-    for fixture in Fixture::all() {
-        fixture.expect(0, "simulate boot node02", "degraded.yaml");
-        let refusal = fixture.refusal("apply --yes --plan degraded.plan", "degraded.yaml");
-        assert!(refusal.contains("the plan has changed") && refusal.contains("(node/node02/look)"), "{refusal}");
-    }
-}
-
-#[test]
-fn scripts_may_differ_only_from_the_plan_of_another_version() {
+fn a_plan_of_another_version_runs_if_nothing_differs() {
     let fixture = Fixture::of(FIRST);
-    fixture.expect(2, "plan --out own.plan", "service.yaml");
-    fixture.replace("own.plan", "count_pending_heals", "count_heals");
-    assert!(fixture.refusal("apply --yes --plan own.plan", "service.yaml").contains("the plan has changed"));
-
-    fixture.replace("own.plan", r#""savedBy": ""#, r#""savedBy": "before "#);
-    let output = fixture.run("apply --yes --plan own.plan", "service.yaml");
-    stdout_on_one_line(&output, 0);
-    let warning = String::from_utf8_lossy(&output.stderr);
-    assert!(warning.contains("another version") && warning.contains("bricklayer/guard"), "{warning}");
+    fixture.expect(2, "plan --out other.plan", "changed.yaml");
+    fixture.replace("other.plan", r#""savedBy": ""#, r#""savedBy": "before "#);
+    fixture.run("apply --yes --plan other.plan", "changed.yaml");
+    assert_has_team(&fixture.world("service"));
 }

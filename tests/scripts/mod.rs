@@ -4,7 +4,6 @@
 mod address_family;
 pub mod catalog;
 mod controls;
-mod deployment;
 mod disks;
 mod fence_check;
 mod glusterd_store;

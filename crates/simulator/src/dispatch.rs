@@ -134,7 +134,6 @@ fn program_fake(name: &str) -> Option<Fake> {
         "usermod" => programs::accounts::usermod,
         "check-program-file" => programs::files::check,
         "change-program-file" => programs::files::change,
-        "query-deployment" => host::deployment::query,
         "query-changes" => programs::files::query_changes,
         "check-samba-settings" => programs::checks::samba_settings,
         "query-container-image" => programs::containers::query,

@@ -289,12 +289,6 @@ impl Cluster for OpenCluster {
         self.request = Some(request);
     }
 
-    fn ignore_new_defaults(&mut self) {
-        for volume in self.spec.volumes.values_mut() {
-            (volume.lockstep_by_default, volume.open_by_default) = (false, true);
-        }
-    }
-
     fn plan<'a>(&'a mut self, allow: &'a Allow) -> LocalBoxFuture<'a, Plan> {
         Box::pin(async {
             let intent = Intent { allow: allow.clone(), request: self.request.clone(), ..self.intent() };

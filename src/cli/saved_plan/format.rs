@@ -10,9 +10,6 @@ use crate::view::json::{API_VERSION, PLAN_VERSION};
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct SavedPlan {
-    /// The form in which the plan was saved, before its migration.
-    #[serde(skip)]
-    pub form: u64,
     /// The version of bricklayer. The first two releases did not record it.
     pub saved_by: Option<String>,
     pub cluster: String,
@@ -23,16 +20,7 @@ pub struct SavedPlan {
 pub struct SavedStep {
     pub id: String,
     pub summary: String,
-    pub why: Vec<SavedDifference>,
-    #[serde(default)]
-    pub adopts: Vec<String>,
     pub work: SavedWork,
-}
-
-#[derive(Clone, Debug, Deserialize)]
-pub struct SavedDifference {
-    pub field: String,
-    pub to: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Deserialize)]
@@ -54,9 +42,9 @@ pub struct SavedRun {
 
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 pub struct SavedCommand {
-    pub program: Value,
-    pub args: Vec<String>,
-    pub stdin: Value,
+    program: Value,
+    args: Vec<String>,
+    stdin: Value,
     deadline: Value,
     effect: Value,
 }
@@ -94,7 +82,7 @@ impl SavedPlan {
         if form == 1 {
             json.get_mut("steps").and_then(Value::as_array_mut).into_iter().flatten().for_each(migrate_form_1);
         }
-        Ok(Self { form, ..serde_json::from_value(json)? })
+        Ok(serde_json::from_value(json)?)
     }
 }
 

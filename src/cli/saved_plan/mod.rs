@@ -4,7 +4,6 @@
 //! user reviewed. Both plans are parsed from JSON, so only saved fields are compared.
 
 mod format;
-mod upgrade;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -15,11 +14,10 @@ use super::CliError;
 use crate::input::{self, InputKind};
 use crate::model::{Allow, Approval, shell_word};
 use crate::run::cluster::Cluster;
-use crate::view::Ui;
 use crate::view::json::Document;
 
 /// Approves the steps of the plan that was saved in `file`. Returns an error if the current plan differs from it.
-pub async fn approve(file: &Path, cluster: &mut dyn Cluster, ui: &mut Ui) -> Result<Approval, CliError> {
+pub async fn approve(file: &Path, cluster: &mut dyn Cluster) -> Result<Approval, CliError> {
     let name = file.display();
     let save = cluster.arguments().command(format_args!("plan --out {}", shell_word(file)));
     let save_again = format!("run `{save}` to review and save the current plan");
@@ -31,34 +29,16 @@ pub async fn approve(file: &Path, cluster: &mut dyn Cluster, ui: &mut Ui) -> Res
             SavedPlanError::Newer { .. } => refusal.hint(format!("upgrade bricklayer, or {save_again}")),
         }
     })?;
-    // The releases that recorded no version left volumes open, and had no lockstep. The next `apply` turns that on.
-    if saved.saved_by.is_none() {
-        cluster.ignore_new_defaults();
-    }
     let current = &cluster.plan(&Allow::all()).await;
     let now = SavedPlan::read(&Document::of_plan(current, None).text()).map_err(CliError::new)?;
-    let all_changes = compare(&saved, &now);
-    let changes = if saved.saved_by == now.saved_by {
-        all_changes.clone()
-    } else {
-        let comparable = |plan| upgrade::comparable(plan, saved.form, cluster.spec());
-        compare(&comparable(&saved), &comparable(&now))
-    };
-    if !changes.is_empty() {
-        let message = format!("the plan has changed since {name} was saved; nothing was run:\n{}", lines(&changes));
-        return Err(CliError::new(message).hint(save_again));
+    let changes: Vec<String> = compare(&saved, &now).iter().map(ToString::to_string).collect();
+    if changes.is_empty() {
+        return Ok(Approval::of(current));
     }
-    if !all_changes.is_empty() {
-        let steps = lines(&all_changes);
-        ui.warning(&format!(
-            "another version of bricklayer saved {name}; this version differs in these steps:\n{steps}"
-        ));
-    }
-    Ok(Approval::of(current))
-}
-
-fn lines(changes: &[PlanChange]) -> String {
-    changes.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n")
+    let saved_by = if saved.saved_by == now.saved_by { "" } else { " by another version of bricklayer" };
+    let changes = changes.join("\n");
+    let message = format!("the plan has changed since {name} was saved{saved_by}; nothing was run:\n{changes}");
+    Err(CliError::new(message).hint(save_again))
 }
 
 /// A difference between the saved plan and the current one.

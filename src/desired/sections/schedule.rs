@@ -30,21 +30,6 @@ impl Default for BackupSchedule {
     }
 }
 
-impl BackupSchedule {
-    /// The schedule that a node stores as these numbers.
-    pub(crate) fn of(period: u32, offset: u32) -> Option<Self> {
-        let time = match offset % DAY {
-            0 => String::new(),
-            seconds => format!(" {:02}:{:02}", seconds / HOUR, seconds % HOUR / 60),
-        };
-        let days = ["daily", "weekly", "monthly"].into_iter().chain(WEEKDAYS).map(|day| format!("{day}{time}"));
-        let intervals =
-            [(DAY, 'd'), (HOUR, 'h'), (60, 'm'), (1, 's')].map(|(it, unit)| format!("{}{unit}", period / it));
-        let mut texts = days.chain(["hourly".to_owned()]).chain(intervals);
-        texts.find(|text| period_and_offset(text) == Some((period, offset))).map(|text| Self { text, period, offset })
-    }
-}
-
 impl TryFrom<String> for BackupSchedule {
     type Error = String;
 
@@ -156,16 +141,6 @@ mod tests {
         for wrong in times.into_iter().chain(["", "0 2 * * *", "1m", "31d", "6M", "every 2 days 02:30:00"]) {
             assert!(BackupSchedule::try_from(wrong.to_owned()).is_err(), "{wrong}");
         }
-    }
-
-    #[test]
-    fn a_schedule_is_found_again_from_its_numbers() {
-        for text in ["hourly", "daily", "daily 02:30", "weekly", "saturday 23:00", "monthly 04:00", "2d", "90m", "301s"]
-        {
-            let (period, offset) = period_and_offset(text).unwrap();
-            assert_eq!(BackupSchedule::of(period, offset).map(String::from).as_deref(), Some(text));
-        }
-        assert_eq!(BackupSchedule::of(0, 0), None);
     }
 
     #[test]

@@ -99,7 +99,7 @@ pub(super) fn has_files() -> Query<bool> {
     node::exists("/etc/bricklayer/tls/ca.pem")
 }
 
-pub(crate) fn state() -> Query<NodeTls> {
+pub(super) fn state() -> Query<NodeTls> {
     Query { command: Command::reads(Program::Script(QUERY_TLS), [""; 0]), read: NodeTls::read }
 }
 
@@ -126,13 +126,9 @@ pub(super) fn check_authority<'a>(
     Query { command: command.with_secret(secret.clone()), read }
 }
 
-/// The name in a certificate has at most 64 characters.
-pub(crate) fn authority_name(cluster: &ClusterName, generation: Generation) -> String {
-    format!("{cluster:.48} authority {generation}")
-}
-
 pub(super) fn make_authority(cluster: &ClusterName, generation: Generation) -> Command {
-    let name = authority_name(cluster, generation);
+    // The name in a certificate has at most 64 characters.
+    let name = format!("{cluster:.48} authority {generation}");
     Command::changes(Program::Script(MAKE_AUTHORITY), [generation.to_string(), AUTHORITY_DAYS.to_string(), name])
 }
 

@@ -94,11 +94,6 @@ impl NodeTls {
         self.volumes.values().any(|volume| volume.started)
     }
 
-    /// The names in the certificate of each database.
-    pub(crate) fn names_of_databases(&self) -> impl Iterator<Item = &BTreeSet<String>> {
-        self.certificates.iter().filter(|(purpose, _)| *purpose != Purpose::Gluster.word()).map(|(_, it)| &it.names)
-    }
-
     pub(super) fn read(output: &Output) -> Result<Self, ReadError> {
         succeeded(output, "openssl")?;
         let mut node = Self::default();

@@ -108,7 +108,7 @@ pub(super) fn import(
         let mut nodes = configuration.child("nodes").into_iter().flat_map(|nodes| &nodes.children);
         let node = nodes.find_map(|node| NodeName::new(node.get("uname")?).ok());
         let host = node.as_ref().map_or("HOST", NodeName::as_str);
-        let hint = format!("to recover its spec from the nodes, run `bricklayer import --live root@{host}`");
+        let hint = format!("to get the spec that its nodes store, run `bricklayer import --live root@{host}`");
         return Err(cib.error(cib.document.root_element(), "bricklayer has built this cluster", &hint));
     }
     let new_groups = chains::find(&configuration);
@@ -163,7 +163,7 @@ fn configuration(cib: &SourceFile<'_>) -> Result<Element, ImportError> {
 }
 
 /// Whether Pacemaker has resources that an import of its configuration would not keep as they are.
-pub(super) fn is_built_by_bricklayer(configuration: &Element) -> bool {
+fn is_built_by_bricklayer(configuration: &Element) -> bool {
     pacemaker::has_created_resources(configuration) || has_own_agent(configuration)
 }
 

@@ -14,7 +14,7 @@ fn each_unreadable_value_of_an_office_is_one_error() {
     let add = |text: String, name| templates::add(&text, name, &templates::Surroundings::default()).unwrap();
     let short = templates::names().fold(templates::simulated_nodes("c"), add);
     let mut follow_ups = Vec::new();
-    for text in [include_str!("../../../tests/lost_spec/office.yaml"), &short] {
+    for text in [include_str!("office.yaml"), &short] {
         let (root, mut values) = (yaml_parser::parse(text).0.unwrap(), Vec::new());
         scalars(&root, &mut values);
         for value in values.iter().filter(|it| it.text().is_some_and(|it| !it.contains('\n'))) {

@@ -1,6 +1,5 @@
 //! Simulates a machine's base system: disks, files, packages, addresses and logs, and bricklayer's scripts for them.
 
-pub(crate) mod deployment;
 pub(crate) mod disk;
 pub(crate) mod files;
 pub(crate) mod findmnt;

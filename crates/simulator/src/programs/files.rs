@@ -2,15 +2,11 @@
 
 use super::accounts;
 use crate::host::files::write_file;
-use crate::host::state::File;
 use crate::pacemaker::tools::crm_resource::crm_resource;
 use crate::program::{Call, failed, printed, silent};
 use crate::systemd::systemctl::systemctl;
 use crate::world::node::Node;
 use crate::{NodeName, Output, World};
-
-/// The first change of a path saves its file below this folder. An empty file stands for a new path.
-pub(crate) const ORIGINALS: &str = "/var/backups/bricklayer";
 
 fn note(resource: &str, action: &str) -> String {
     format!("/run/bricklayer/changed/{resource}.{action}")
@@ -41,8 +37,6 @@ pub fn change(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
         return failed(2, "change-program-file: parameter not set\n");
     };
     let node = world.node_mut(at);
-    let original = node.files.get(*path).cloned().unwrap_or_else(|| File::new("", "600"));
-    node.files.entry(format!("{ORIGINALS}{path}")).or_insert(original);
     if let Some(run) = current_run(node, resource) {
         node.put(&note(resource, action), &run, "644");
     }

@@ -124,7 +124,7 @@ async fn apply(
     interrupt: &Interrupt,
 ) -> Result<Exit, CliError> {
     let steps = match &args.plan {
-        Some(file) => Some(saved_plan::approve(file, cluster, ui).await?),
+        Some(file) => Some(saved_plan::approve(file, cluster).await?),
         None => None,
     };
     apply_with(args, Consent { without_question: args.options.yes, steps }, ui, cluster, interrupt).await

@@ -9,20 +9,13 @@ use crate::cli::CliError;
 use crate::cli::cluster::session::login;
 use crate::desired::SshSpec;
 use crate::import::live::{Answers, from_nodes, missing_nodes, queries};
-use crate::import::{Draft, SecretFiles, deployed};
-use crate::model::{Address, Command, Failure, NodeName, Outcome};
+use crate::import::{Draft, SecretFiles};
+use crate::model::{Address, Command, NodeName, Outcome};
 use crate::transport::{Ssh, Transport};
 
-/// Recovers the spec of a cluster that bricklayer has built, or imports any other cluster.
+/// Imports a cluster whose nodes store no spec.
 pub(super) async fn import(hosts: &[String], ssh: SshSpec, secrets: SecretFiles) -> Result<Draft, CliError> {
     let addresses: Vec<&str> = hosts.iter().map(|host| host.rsplit_once('@').map_or(&**host, |(_, it)| it)).collect();
-    let send = async |address: &str, commands: &[Command]| {
-        let failed = |error: CliError| vec![Err(Failure::Unreachable(error.to_string())); commands.len()];
-        run(address, &ssh, commands).await.unwrap_or_else(failed)
-    };
-    if let Some(draft) = deployed::recover(&addresses, &ssh, &secrets, send).await? {
-        return Ok(draft);
-    }
     Ok(from_nodes(&observe(&addresses, &ssh).await?, ssh, secrets)?)
 }
 

@@ -23,8 +23,7 @@ use crate::view::{self, Ui};
 /// host is enough. Instead, you can give it saved output of `cibadmin -Q` and `gluster volume info --xml`, or the
 /// `cluster.conf` of rgmanager. The report lists everything that will differ, and what the spec cannot express.
 ///
-/// If bricklayer has built the cluster, `--live` recovers its lost spec, also while a node is off. With `controls`, that
-/// is the spec as it was written.
+/// If bricklayer already manages the cluster, `--live` gets the spec that its nodes store, also while a node is off.
 ///
 /// Passwords are written to files that only you can read, in a folder next to the spec.
 #[derive(Debug, Args)]

@@ -1,4 +1,4 @@
-# All templates in one cluster, and every section that the CIB has no copy of.
+# All templates in one cluster, and every section of a spec.
 apiVersion: bricklayer/v1
 cluster: office
 transport: simulated
