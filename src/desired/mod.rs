@@ -36,8 +36,8 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::model::{
-    AccountName, BackupName, ChannelName, ClusterName, DomainName, FenceDeviceName, Findings, MountName, NodeName,
-    ServiceName, VolumeName, WrittenText,
+    AccountName, BackupName, ChannelName, ClusterName, DomainName, FenceDeviceName, Finding, Findings, MountName,
+    NodeName, ServiceName, VolumeName, WrittenText,
 };
 use format::reader::SectionReader;
 use sections::absent::OrAbsent;
@@ -169,6 +169,9 @@ pub struct Spec {
     /// The objects with `state: absent`.
     #[serde(skip)]
     pub absent: Absent,
+    /// The findings of the spec that are errors only for what is not deployed yet.
+    #[serde(skip)]
+    pub(crate) errors_if_new: Vec<Finding>,
     #[serde(skip)]
     pub written: WrittenText,
 }
@@ -201,6 +204,7 @@ impl Spec {
             notify: BTreeMap::new(),
             exceptions: BTreeMap::new(),
             absent: Absent::default(),
+            errors_if_new: Vec::new(),
             written: WrittenText::default(),
         }
     }
@@ -233,6 +237,7 @@ impl Spec {
             notify: reader.objects("notify", None),
             exceptions: reader.optional("exceptions").unwrap_or_default(),
             absent,
+            errors_if_new: Vec::new(),
             written: WrittenText::default(),
         };
         spec.drop_absent_nodes();

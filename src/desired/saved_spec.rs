@@ -43,7 +43,7 @@ pub(crate) struct SavedSpec {
     pub(crate) fencing: Option<Fencing>,
     pub(crate) failover_domains: BTreeMap<DomainName, FailoverDomain>,
     pub(crate) services: BTreeMap<ServiceName, Service>,
-    mounts: BTreeMap<MountName, Mount>,
+    pub(crate) mounts: BTreeMap<MountName, Mount>,
     pub(crate) volumes: BTreeMap<VolumeName, Volume>,
 }
 
@@ -85,6 +85,19 @@ impl SavedSpec {
         }
         saved.services = saved.services.into_iter().map(|(name, it)| (name, without_references(it))).collect();
         Some(saved)
+    }
+
+    /// `spec` with the saved sections and objects in place of its own.
+    pub(crate) fn in_place_of(self, spec: &Spec) -> Spec {
+        let mut spec = spec.clone();
+        (spec.corosync, spec.quorum_device) = (self.corosync, self.quorum_device);
+        (spec.fence_devices, spec.fence_levels) = (self.fence_devices, self.fence_levels);
+        (spec.watchdog, spec.fencing) = (self.watchdog, self.fencing);
+        spec.failover_domains.extend(self.failover_domains);
+        spec.services.extend(self.services);
+        spec.mounts.extend(self.mounts);
+        spec.volumes.extend(self.volumes);
+        spec
     }
 
     /// JSON in printable ASCII, because Pacemaker 2.1 damages other characters.

@@ -30,6 +30,7 @@ pub(crate) mod programs;
 pub(crate) mod reinstalled;
 pub(crate) mod resource_ids;
 pub(crate) mod roles;
+pub(crate) mod spec_errors;
 pub(crate) mod stopped;
 pub(crate) mod system_disks;
 pub(crate) mod systemd_units;

@@ -13,6 +13,12 @@ use crate::tools::pacemaker::grouping::{self, NewGroups};
 use crate::tools::pacemaker::{self, Cib, MEASURED, PartitionState, ResourceState};
 use crate::tools::xml::Element;
 
+/// Whether Pacemaker has never run on any node.
+pub(crate) fn is_new_cluster(cx: &PlanContext<'_>) -> bool {
+    // `count` sends all queries in one round trip.
+    cx.spec.nodes.keys().filter(|node| cx.query(node, &pacemaker::has_run()).known() != Some(&false)).count() == 0
+}
+
 #[derive(Clone, Debug)]
 pub(crate) struct PacemakerState {
     /// The node that reported this Pacemaker state.

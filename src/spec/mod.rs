@@ -201,6 +201,10 @@ fn from_text(text: &str, folder: SpecFolder<'_>) -> (Option<Spec>, Vec<Located>)
     }
     sort(&mut findings);
     characters::explain_errors(text, &mut findings);
+    if let Some(spec) = &mut spec {
+        let errors = findings.iter().filter(|it| it.finding.severity == Severity::ErrorIfNew);
+        spec.errors_if_new = errors.map(|it| it.finding.clone()).collect();
+    }
     (spec.filter(|_| !has_errors(&findings)), findings)
 }
 

@@ -13,7 +13,7 @@ pub(in crate::desired) fn apply(spec: &Spec, findings: &mut Findings) {
             findings.error(path, "no-reason", "the reason for the exception is empty", hint);
             continue;
         }
-        let broken = |severity, found: &str| severity == Severity::Error && found == code;
+        let broken = |severity, found: &str| severity != Severity::Warning && found == code;
         for finding in findings.0.iter_mut().filter(|finding| broken(finding.severity, finding.code)) {
             finding.severity = Severity::Warning;
             finding.message = format!("{}; accepted because: {reason}", finding.message);

@@ -6,11 +6,10 @@ use super::obstacle::obstacle;
 use crate::desired::{fence_coverage, fence_ids, packages, subjects};
 use crate::model::{Cause, FenceDeviceName, NodeName, Observed, Step, Subject, SubjectKind, Verb};
 use crate::observed::PlanContext;
-use crate::observed::pacemaker::PacemakerState;
+use crate::observed::pacemaker::{PacemakerState, is_new_cluster};
 use crate::observed::systemd_units::{self, SBD};
 use crate::tools::fencing::{DeviceKind, catalog};
 use crate::tools::node::{self, NodeFacts};
-use crate::tools::pacemaker;
 
 pub(super) fn obstacles(cx: &PlanContext<'_>) -> Vec<Step> {
     let spec = cx.spec;
@@ -31,12 +30,6 @@ fn is_new_device(cx: &PlanContext<'_>, name: &FenceDeviceName) -> bool {
     let has_agent =
         |id: &String| pacemaker.cib.resource(id).and_then(|it| it.get("type")) == Some(device.agent.as_str());
     !fence_ids::resource_ids(name, device).iter().any(has_agent)
-}
-
-/// Whether Pacemaker has never run on any node.
-pub(crate) fn is_new_cluster(cx: &PlanContext<'_>) -> bool {
-    // `count` sends all queries in one round trip.
-    cx.spec.nodes.keys().filter(|node| cx.query(node, &pacemaker::has_run()).known() != Some(&false)).count() == 0
 }
 
 /// Refuses a new device whose agent is not on a node, and is in no package that `apply` would install there.

@@ -8,6 +8,7 @@ mod fencing;
 mod host;
 pub(crate) mod obstacle;
 mod ports;
+mod spec_errors;
 mod stopped;
 mod tls;
 mod units;
@@ -20,8 +21,8 @@ use crate::desired::{packages, subjects};
 use crate::model::{ClusterName, NodeName, Request, Step, Verb};
 use crate::observed::PlanContext;
 use crate::observed::corosync::CorosyncState;
+pub(crate) use crate::observed::pacemaker::is_new_cluster;
 use crate::tools::gluster;
-pub(crate) use fencing::is_new_cluster;
 pub(super) use stopped::leave_stopped;
 
 /// Replaces all steps with the obstacles, if there are any.
@@ -45,6 +46,10 @@ pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
             obstacles.extend(tls::obstacles(cx));
             obstacles.extend(units::obstacles(cx));
         }
+    }
+    // While the daemons are off, it is unknown what is deployed. So this check also follows the steps that start them.
+    if cx.intent.request.is_none() {
+        obstacles.extend(spec_errors::obstacles(cx));
     }
     if !obstacles.is_empty() {
         found.refuse(obstacles);

@@ -1,11 +1,10 @@
 //! Refuses to add a systemd unit that Pacemaker cannot manage. One that the cluster already has gets only a warning.
 
-use super::fencing::is_new_cluster;
 use crate::desired::rules::services::{ServiceResource, all_resources};
 use crate::desired::{Resource, pacemaker_ids, subjects};
 use crate::model::{Cause, Step, Verb};
 use crate::observed::PlanContext;
-use crate::observed::pacemaker::PacemakerState;
+use crate::observed::pacemaker::{PacemakerState, is_new_cluster};
 
 pub(super) fn obstacles(cx: &PlanContext<'_>) -> Vec<Step> {
     let check = |ServiceResource { service_name, service, index, resource, .. }| {

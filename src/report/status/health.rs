@@ -12,7 +12,7 @@ use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::is_standby;
 use crate::observed::stopped::StoppedCluster;
-use crate::observed::{PlanContext, brick_health, database, drained};
+use crate::observed::{PlanContext, brick_health, database, drained, spec_errors};
 use crate::report::roles::LockstepReport;
 use crate::report::roles::ReportRoles;
 
@@ -77,6 +77,7 @@ pub(super) fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: 
     }
     if !has_other_manager {
         let first = degraded.len();
+        degraded.extend(spec_errors::problems(cx));
         disks::check(cx, status, &mut degraded, &mut unknown);
         boot::check(cx, &mut degraded, &mut status.notices);
         roles.parts.iter().for_each(|feature| feature.add_status(cx, status, &mut degraded));
