@@ -17,7 +17,9 @@ pub(super) static EDITED_SPEC: LazyLock<PathBuf> =
 /// `path`, or the spec of this node if `path` is the default and does not exist.
 pub(super) fn or_own_spec(path: &Path) -> &Path {
     let is_missing = path.as_os_str() == DEFAULT_SPEC && path.symlink_metadata().is_err();
-    if is_missing && Path::new(CONTROLS_FOLDER).is_dir() { &EDITED_SPEC } else { path }
+    // Only root can see whether the node has controls, or only stores the spec.
+    let has_controls = || EDITED_SPEC.try_exists().unwrap_or(true) || Path::new(&program::path("site")).exists();
+    if is_missing && has_controls() { &EDITED_SPEC } else { path }
 }
 
 /// Whether `file` is one of the specs that this machine stores as a node.

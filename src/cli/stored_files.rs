@@ -21,12 +21,19 @@ pub(super) struct Checkout {
     files: Vec<(PathBuf, Vec<u8>)>,
     /// The files that a Compose application reads here, and that the stored one lacks.
     surplus: Vec<PathBuf>,
+    /// The secrets that neither the stored version nor this computer has.
+    pub(super) missing: Vec<SecretRef>,
     file: PathBuf,
 }
 
 /// Reads the `text` of a spec with the Compose files in `stored`.
 pub(super) fn parse(text: &str, stored: &StoredFiles) -> Result<Spec, CliError> {
     spec::in_folder("the stored spec", text.into(), SpecFolder::Stored(stored)).spec.ok_or_else(|| {
+        if !stored.removed().is_empty() {
+            let paths: Vec<String> = stored.removed().iter().map(|it| it.display().to_string()).collect();
+            return CliError::new(format!("this version needs files that are no longer stored: {}", paths.join(", ")))
+                .hint("create them beside the spec, and try again");
+        }
         CliError::new("this bricklayer cannot read the stored spec")
             .hint("use the version that has stored it, or a later one")
     })
@@ -49,8 +56,12 @@ impl Checkout {
         let mut secrets: Vec<&SecretRef> = desired::secrets(&spec).into_iter().map(|it| it.reference).collect();
         secrets.sort_by_key(|it| it.stored_path());
         secrets.dedup_by_key(|it| it.stored_path());
-        let (folder, mut files) = (file.with_file_name(""), Vec::new());
+        let (folder, mut files, mut missing) = (file.with_file_name(""), Vec::new(), Vec::new());
         for secret in secrets {
+            if stored.removed().contains(&secret.stored_path()) {
+                missing.extend(read_secret(secret, &folder).is_err().then(|| secret.clone()));
+                continue;
+            }
             let text =
                 stored.secret(secret).ok_or_else(|| CliError::new(format!("the stored spec lacks the {secret}")))?;
             if read_secret(secret, &folder).as_deref() != Ok(text) {
@@ -64,7 +75,7 @@ impl Checkout {
         let local = spec::in_folder("", spec.written.0.whole().into(), SpecFolder::of(file)).spec;
         let surplus = local.iter().flat_map(|it| it.compose_files().into_keys()).filter(|it| !sources.contains_key(it));
         let surplus = surplus.map(|it| folder.join(it)).filter(|it| it.exists()).collect();
-        Ok(Self { spec, files, surplus, file: file.to_owned() })
+        Ok(Self { spec, files, surplus, missing, file: file.to_owned() })
     }
 
     pub(super) fn paths(&self) -> impl Iterator<Item = &Path> {

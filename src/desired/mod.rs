@@ -98,9 +98,9 @@ pub struct Spec {
     /// out, TLS stays as it is.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<TlsSpec>,
-    /// `controls: true` puts the spec with its secrets, and bricklayer itself, on each node. The nodes then correct
-    /// drift and serve a status page, and root can run every command there. If you leave the key out, they keep doing
-    /// so. `false` removes all of it, and needs `--allow overwrite`.
+    /// `controls: true` puts bricklayer itself on each node. The nodes then correct drift and serve a status page, and
+    /// root can run every command there. If you leave the key out, they keep doing so. `false` removes bricklayer from
+    /// them, and needs `--allow overwrite`. The nodes store the spec with its secrets in either case.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub controls: Option<ControlsSpec>,
     /// The nodes of the cluster, by name.

@@ -257,10 +257,11 @@ impl Plan {
         steps.flat_map(|step| &step.adopts).map(String::as_str)
     }
 
-    /// Whether any step or wait is not blocked.
+    /// Whether any step or wait is not blocked. A spec whose changes are all blocked is not worth a run to store it.
     #[must_use]
     pub fn can_proceed(&self) -> bool {
-        self.steps.iter().any(|step| !step.is_stuck())
+        let is_blocked = self.steps.iter().any(|step| step.is_stuck() && !step.is_new_default);
+        self.steps.iter().any(|step| !(step.is_stuck() || (is_blocked && step.only_stores_spec())))
     }
 
     /// The unblocked steps that run a command, except those that only record existing objects as managed.

@@ -229,6 +229,9 @@ pub struct Step {
     /// The existing objects that the step adopts: bricklayer records that it manages them, without changing them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub adopts: Vec<String>,
+    /// Whether the step is a new default that waits for `--allow disruptive`. It holds up nothing else.
+    #[serde(skip)]
+    pub is_new_default: bool,
     /// The service that the step belongs to, if its subject does not show that.
     #[serde(skip)]
     pub service: Option<ServiceName>,
@@ -284,6 +287,7 @@ impl Step {
             provides: Vec::new(),
             hazards: Vec::new(),
             adopts: Vec::new(),
+            is_new_default: false,
             service: None,
             part_of: None,
             replaces: None,
@@ -299,10 +303,16 @@ impl Step {
         self
     }
 
-    /// Whether the step only records that bricklayer manages existing objects.
+    /// Whether the step only records that bricklayer manages existing objects, or only stores the spec.
     #[must_use]
     pub fn only_adopts(&self) -> bool {
-        matches!(self.work, Work::Run(_)) && self.why.is_empty() && !self.adopts.is_empty()
+        matches!(self.work, Work::Run(_)) && self.why.is_empty() && (!self.adopts.is_empty() || self.only_stores_spec())
+    }
+
+    /// Whether the step stores the spec on a node that does not act on it.
+    #[must_use]
+    pub fn only_stores_spec(&self) -> bool {
+        matches!(self.work, Work::Run(_)) && self.why.is_empty() && self.subject.kind == super::SubjectKind::Spec
     }
 
     #[must_use]

@@ -2,6 +2,7 @@
 //!
 //! A version is one line. Its fields are separated by tabs: the number of the format, the seven fields of
 //! [`SpecVersion`], a checksum, and then its files, each as a path and a text in Base64. The first file is the spec.
+//! A version that has lost its secrets has `-` in place of the checksum, and of the text of each removed file.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Write};
@@ -26,6 +27,7 @@ pub const DEFAULT_SPEC: &str = "bricklayer.yaml";
 /// The folder beside a stored spec with the secrets that come from variables or from other folders.
 pub const KEPT_SECRETS: &str = "kept.secrets";
 const FORMAT: u32 = 1;
+const REMOVED: &str = "-";
 
 /// The version of this bricklayer.
 pub const RELEASE: &str = env!("CARGO_PKG_VERSION");
@@ -115,6 +117,18 @@ impl SpecVersion {
             })
         };
         read().ok_or_else(damaged)
+    }
+
+    /// The line that stores this version with `files`, which have no secrets to compare.
+    #[must_use]
+    pub fn line_without_secrets(&self, files: &StoredFiles) -> String {
+        self.line(REMOVED, &files.fields())
+    }
+
+    fn line(&self, checksum: &str, files: &str) -> String {
+        let Self { name, replaces, cluster, release, build, at, by } = self;
+        let replaces = replaces.iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
+        format!("{FORMAT}\t{name}\t{replaces}\t{cluster}\t{release}\t{build}\t{at}\t{by}\t{checksum}\t{files}\n")
     }
 
     /// Whether a later release than this one has stored it.
@@ -209,10 +223,12 @@ pub type FileContents = BTreeMap<PathBuf, Arc<[u8]>>;
 
 pub type SecretReader<'a> = &'a dyn Fn(&SecretRef) -> Result<String, SecretError>;
 
+fn file(path: &Path, bytes: &[u8]) -> String {
+    format!("{} {}", BASE64.encode(&*path.to_string_lossy()), BASE64.encode(bytes))
+}
+
 impl SpecContent {
     fn files(&self, text: &str, read: SecretReader<'_>) -> Result<String, SecretError> {
-        let file =
-            |path: &Path, bytes: &[u8]| format!("{} {}", BASE64.encode(&*path.to_string_lossy()), BASE64.encode(bytes));
         let secrets: BTreeMap<PathBuf, &SecretRef> = self.secrets.iter().map(|it| (it.stored_path(), it)).collect();
         let mut all = vec![file(DEFAULT_SPEC.as_ref(), text.as_bytes())];
         for (path, secret) in secrets.iter().filter(|(path, _)| !self.files.0.contains_key(*path)) {
@@ -235,16 +251,17 @@ impl SpecContent {
     /// # Errors
     /// If a secret cannot be read.
     pub fn line(&self, version: &SpecVersion, read: SecretReader<'_>) -> Result<String, SecretError> {
-        let SpecVersion { name, replaces, cluster, release, build, at, by } = version;
-        let replaces = replaces.iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
-        let (checksum, files) = (self.checksum(read)?, self.files(&self.text.whole(), read)?);
-        Ok(format!("{FORMAT}\t{name}\t{replaces}\t{cluster}\t{release}\t{build}\t{at}\t{by}\t{checksum}\t{files}\n"))
+        Ok(version.line(&self.checksum(read)?, &self.files(&self.text.whole(), read)?))
     }
 }
 
 /// The files of a version. A node has chosen their paths, so use these only to look a file up.
-#[derive(Clone)]
-pub struct StoredFiles(FileContents);
+#[derive(Clone, Default)]
+pub struct StoredFiles {
+    files: FileContents,
+    /// The files that were deleted when another version replaced this one.
+    removed: BTreeSet<PathBuf>,
+}
 
 impl StoredFiles {
     /// Reads the fields of a version from the tenth on.
@@ -252,16 +269,44 @@ impl StoredFiles {
     /// # Errors
     /// If they are damaged.
     pub fn read(fields: &str) -> Result<Self, ReadError> {
-        let file = |field: &str| {
-            let (path, bytes) = field.split_once(' ')?;
-            Some((String::from_utf8(BASE64.decode(path).ok()?).ok()?.into(), BASE64.decode(bytes).ok()?.into()))
-        };
-        let files = fields.trim_end_matches('\n').split('\t').map(file).collect::<Option<_>>().map(Self);
-        files.filter(|it| it.text(DEFAULT_SPEC.as_ref()).is_some()).ok_or_else(damaged)
+        let mut stored = Self::default();
+        for field in fields.trim_end_matches('\n').split('\t') {
+            let (path, bytes) = field.split_once(' ').ok_or_else(damaged)?;
+            let path = BASE64.decode(path).ok().and_then(|it| String::from_utf8(it).ok()).ok_or_else(damaged)?;
+            match bytes {
+                REMOVED => stored.remove(path.as_ref()),
+                _ => stored.set(path.as_ref(), BASE64.decode(bytes).map_err(|_| damaged())?.into()),
+            }
+        }
+        if stored.text(DEFAULT_SPEC.as_ref()).is_some() { Ok(stored) } else { Err(damaged()) }
+    }
+
+    /// The fields that [`Self::read`] reads.
+    #[must_use]
+    pub fn fields(&self) -> String {
+        let (spec, others): (Vec<_>, Vec<_>) =
+            self.files.iter().partition(|(path, _)| *path == Path::new(DEFAULT_SPEC));
+        let kept = spec.into_iter().chain(others).map(|(path, bytes)| file(path, bytes));
+        kept.chain(self.removed.iter().map(|path| file(path, b"") + REMOVED)).collect::<Vec<_>>().join("\t")
+    }
+
+    pub fn set(&mut self, path: &Path, bytes: Arc<[u8]>) {
+        self.removed.remove(path);
+        self.files.insert(path.to_owned(), bytes);
+    }
+
+    pub fn remove(&mut self, path: &Path) {
+        self.files.remove(path);
+        self.removed.insert(path.to_owned());
+    }
+
+    #[must_use]
+    pub fn removed(&self) -> &BTreeSet<PathBuf> {
+        &self.removed
     }
 
     fn text(&self, path: &Path) -> Option<&str> {
-        str::from_utf8(self.0.get(path)?).ok()
+        str::from_utf8(self.files.get(path)?).ok()
     }
 
     #[must_use]
@@ -276,7 +321,7 @@ impl StoredFiles {
 
     #[must_use]
     pub fn all(&self) -> &FileContents {
-        &self.0
+        &self.files
     }
 }
 
@@ -316,6 +361,8 @@ impl SecretRef {
 pub struct SpecCopy {
     /// The stored version that this copy was last known to equal.
     pub base: Option<VersionName>,
+    /// Whether a user has written the spec, so that the nodes store it also without controls. A generated one has no text.
+    pub is_written: bool,
     /// Whether the run is that of `watch` on a node.
     pub is_on_node_watch: bool,
     pub binary: NodeBinary,

@@ -31,7 +31,7 @@ impl NewDefault {
             let allow = cx.suggest(Next::ApplyAllowing(&[Risk::Disruptive]));
             let hint = format!("to allow it, run {allow}; to keep it as it is, {keep}");
             let step = Step::blocked(&subject, Verb::Change, change, Cause::NotAllowed, because, hint);
-            found.add_step(step.part(key));
+            found.add_step(Step { is_new_default: true, ..step.part(key) });
         }
     }
 }

@@ -12,6 +12,7 @@ mod characters;
 mod compose;
 mod explain;
 mod folder;
+pub(crate) mod history;
 pub(crate) mod schema;
 mod short_keys;
 mod yaml_deserializer;

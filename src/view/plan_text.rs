@@ -344,7 +344,11 @@ fn write_summary(page: &mut WrappedText, plan: &Plan, command: Option<&str>) {
         let summary = format!("{}{}{end}", tally.heading(plan), risks.collect::<String>());
         page.paragraph(0, 2, &[(Paint::Strong, "Plan:"), (Paint::Plain, &summary)]);
     } else if command.is_some() {
-        let purpose = if tally.waits == 0 { "To adopt them, run:" } else { "To wait until it is up to date, run:" };
+        let purpose = match (tally.waits, tally.adopts) {
+            (0, 0) => "To store the spec, run:",
+            (0, _) => "To adopt them, run:",
+            _ => "To wait until it is up to date, run:",
+        };
         page.paragraph(0, 2, &[(Paint::Plain, purpose)]);
     }
     if let Some(command) = command {

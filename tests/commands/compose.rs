@@ -73,7 +73,7 @@ fn each_edit_shows_in_the_plan_without_its_values_and_an_earlier_version_comes_b
     let read = |name: &str| fs::read_to_string(folder.0.path().join(name)).ok();
     assert_eq!(
         [".env", "site.conf", "compose.override.yaml"].map(read),
-        [Some("PASSWORD=hunter2".into()), Some("1".into()), None]
+        [Some("PASSWORD=hunter3".into()), Some("1".into()), None]
     );
     assert_shows(run("plan", 2), &["cache: removed"]);
     assert!(folder.error("service exec app -- id").contains("`--container` among db, web"));

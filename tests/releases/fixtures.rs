@@ -150,6 +150,7 @@ fn is_upgrade(step: &Value) -> bool {
             "unit/bricklayer-lockstep-",
             "file//var/log/",
             "guard/",
+            "spec/",
             "file//etc/apt/apt.conf.d/60bricklayer/",
             "file//etc/systemd/system/bricklayer-supervisor.service/",
             "file//etc/systemd/system/pacemaker.service.d/bricklayer.conf/",

@@ -39,6 +39,14 @@ fn a_new_version_updates_the_copy_of_a_node_and_loses_no_edit() {
     assert_eq!(texts.map(|it| sandbox.read(&it)), ["three\n", "mine\n", "three\n"]);
     assert_eq!(sandbox.run(script("check-spec"), &[], "02").stdout, b"2-aaaaaa\n");
     assert_eq!(sandbox.run(script("check-spec"), &[], "2").stdout, b"", "a checksum is no number");
+
+    assert!(fs::exists(sandbox.path(&format!("{FOLDER}/unpacked/2-aaaaaa"))).unwrap());
+    let without_secrets = "1\t2-aaaaaa\t\tc1\t0.2.1\tf00\t2027-01-02T10:00:00Z\tann@laptop\t-\teA== -\n";
+    assert_eq!(sandbox.status(script("store-spec"), &[], without_secrets), 0);
+    assert_eq!(fs::read_dir(sandbox.path(&format!("{FOLDER}/unpacked"))).unwrap().count(), 1);
+    let rows = sandbox.stdout(script("query-controls"), &[]);
+    let with_secrets: Vec<&str> = rows.lines().filter_map(|row| row.strip_prefix("secrets\t")).collect();
+    assert_eq!(with_secrets, ["1-aaaaaa", "3-aaaaaa"]);
 }
 
 #[test]

@@ -50,6 +50,7 @@ pub(crate) fn query(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
         }
     };
     versions(node).for_each(|fields| row("version", Some(&fields[..fields.len().min(8)].join("\t"))));
+    versions(node).filter(|fields| fields.get(8) != Some(&"-")).for_each(|it| row("secrets", it.get(1).copied()));
     let copy = text(node, "spec/bricklayer.yaml");
     let current = text(node, "current").filter(|_| copy.is_some());
     row("current", current);
@@ -101,6 +102,11 @@ pub(crate) fn store_spec(world: &mut World, at: &NodeName, call: &Call<'_>) -> O
     let Some(name) = call.args.first() else { return silent() };
     if text(node, &format!("versions/{name}")).is_none() {
         return failed(1, format!("cut: versions/{name}: No such file or directory\n"));
+    }
+    for (path, old) in files(node, text(node, "current").unwrap_or_default()) {
+        if text(node, &format!("spec/{path}")) == Some(&old) {
+            node.files.remove(&format!("{FOLDER}spec/{path}"));
+        }
     }
     for (path, text) in files(node, name) {
         put(node, &format!("spec/{path}"), &text);

@@ -22,13 +22,14 @@ pub(super) fn of(spec: &Spec, file: &Path, state_folder: &Path) -> SpecCopy {
     let recorded = || fs::read_to_string(base_file(state_folder, file)).ok()?.trim().parse().ok();
     SpecCopy {
         base: if is_on_node { on_node::base(file) } else { recorded() },
+        is_written: true,
         is_on_node_watch: false,
         binary,
         runbook: settings.map(|_| runbook::runbook(&report::runbook(spec), TextStyle::plain()).into()),
     }
 }
 
-/// Notes that the spec `file` equals `version`. If that fails, a later edit only needs more consent.
+/// Notes that the spec `file` equals `version`. If that fails, a later edit needs `--allow overwrite`.
 pub(crate) fn record_base(state_folder: &Path, file: &Path, version: &VersionName) {
     if !on_node::has_spec(file) {
         _ = fs::write(base_file(state_folder, file), format!("{version}\n"));

@@ -1,6 +1,7 @@
 //! `spec`: lists, prints and restores the versions of the spec that the nodes have stored.
 
-use std::path::{Path, PathBuf};
+use std::fs;
+use std::path::{Component, Path, PathBuf};
 
 use clap::{Args, Subcommand};
 
@@ -15,12 +16,13 @@ use crate::cli::{CliError, Exit, GlobalOptions, OutputFormat, on_node};
 use crate::features::controls::state::ClusterControls;
 use crate::model::{ChangeOutcome, Next, SpecVersions, StoredFiles, Verdict, VersionName};
 use crate::run::cluster::Cluster;
+use crate::spec::history;
 use crate::view::json::Document;
 use crate::view::{self, Ui};
 
 /// List, print or restore the versions of the spec that the nodes have stored
 ///
-/// With `controls` in the spec, each `apply` of a changed spec stores a new version on the nodes.
+/// Each `apply` of a changed spec stores a new version on the nodes. Only the latest version has the secrets.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
@@ -52,8 +54,8 @@ enum SpecCommand {
     },
     /// Replace your copy of the spec and its secrets with a stored version
     ///
-    /// This changes no node: run `apply` afterwards. Your own `transport` stays, and each replaced file is kept under a
-    /// new name.
+    /// This changes no node: run `apply` afterwards. An earlier version gets the secrets of the latest, except for the
+    /// passwords of backups. Your own `transport` stays, and each replaced file is kept under a new name.
     Restore {
         /// The name or the number of the version [default: the latest]
         #[arg(long, value_name = "VERSION")]
@@ -84,7 +86,7 @@ async fn run_with(command: &SpecCommand, ui: &mut Ui, cluster: &OpenCluster, fil
     }
     let list = list.filter(|it| !it.versions.is_empty()).ok_or_else(|| {
         CliError::new("no node that answers has stored the spec")
-            .hint(format!("add `controls: true` to it, and run {}", cluster.arguments().suggest(Next::Apply)))
+            .hint(format!("to store it, run {}", cluster.arguments().suggest(Next::Apply)))
     })?;
     match command {
         SpecCommand::History { output: OutputFormat::Json, .. } => {
@@ -124,6 +126,34 @@ async fn read(cluster: &OpenCluster, version: &VersionName, with_secrets: bool) 
     files.ok_or_else(|| CliError::new(format!("no node that answers has an intact copy of version {version}")))
 }
 
+/// Completes an earlier version from the latest one. The user's folder can have the files that both lack.
+async fn with_current_secrets(
+    earlier: &StoredFiles,
+    (list, version): (&SpecVersions, &VersionName),
+    cluster: &OpenCluster,
+    file: &Path,
+) -> Result<StoredFiles, CliError> {
+    let latest = match list.versions.iter().find(|it| list.latest.contains(&it.name)) {
+        Some(latest) => read(cluster, &latest.name, true).await?,
+        None => StoredFiles::default(),
+    };
+    let own = |path: &Path| {
+        let is_inside = path.components().all(|part| matches!(part, Component::Normal(_)));
+        let path = Some(file.with_file_name("").join(path)).filter(|it| is_inside && it.is_file())?;
+        Some(fs::read(path).ok()?.into())
+    };
+    history::with_secrets(earlier, |path| latest.all().get(path).cloned().or_else(|| own(path))).map_err(
+        |(path, key)| {
+            let show = cluster.arguments().command(format_args!("spec show {version}"));
+            CliError::new(format!(
+                "version {version} had a password at `{key}` in {}, which is no longer stored",
+                path.display()
+            ))
+            .hint(format!("run `{show}`, and copy what you need from there"))
+        },
+    )
+}
+
 async fn restore(
     (list, typed): (&SpecVersions, Option<&String>),
     options: &ChangeArgs,
@@ -136,7 +166,11 @@ async fn restore(
     }
     let version = find(cluster, list, typed)?;
     let own_transport = |_: &_| Some(cluster.spec().written.0.transport().to_owned());
-    let checkout = Checkout::new(&read(cluster, version, true).await?, file, own_transport)?;
+    let mut files = read(cluster, version, true).await?;
+    if !list.latest.contains(version) {
+        files = with_current_secrets(&files, (list, version), cluster, file).await?;
+    }
+    let checkout = Checkout::new(&files, file, own_transport)?;
     if options.dry_run {
         return print_actions(
             options,
@@ -156,6 +190,9 @@ async fn restore(
         record_base(cluster.state_folder(), file, latest);
     }
     checkout.kept_secrets().iter().for_each(|it| ui.warning(it));
+    for secret in &checkout.missing {
+        ui.warning(&format!("the nodes no longer store the {secret}; create it before you run `apply`"));
+    }
     let kept = if earlier.is_empty() { String::new() } else { format!("; the earlier text is in {}", names(&earlier)) };
     let message = format!("{} is version {version} now{kept}", file.display());
     options.show(ui, &view::apply_report::result(&message, ui.data_style()))?;

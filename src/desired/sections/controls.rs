@@ -84,7 +84,7 @@ impl JsonSchema for ControlsSpec {
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
         let switch = json_schema!({ "description": "Installs or removes the controls.", "type": "boolean" });
         json_schema!({
-            "description": "Whether the nodes have the spec and bricklayer: `true`, `false`, or a map with settings.",
+            "description": "Whether the nodes run bricklayer: `true`, `false`, or a map with settings.",
             "oneOf": [switch, generator.subschema_for::<ControlsSettings>()]
         })
     }

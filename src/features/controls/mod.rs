@@ -1,4 +1,4 @@
-//! The key `controls`: the spec, bricklayer and `watch` on each node. `README.md` has the design.
+//! The spec on each node, and with the key `controls` also bricklayer and `watch`. `README.md` has the design.
 
 mod binary;
 mod guard;

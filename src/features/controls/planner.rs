@@ -1,12 +1,12 @@
-//! Plans the controls of all nodes. It sees the steps of all other planners, which must wait for the stored spec.
+//! Plans the stored spec and the controls of all nodes. With controls, the steps of all other planners wait for the spec.
 
 use super::guard::is_change;
 use super::logins::has_key;
 use super::program::{self, BINARY, INSTALLATION, NodeSettings, UNIT, WATCH};
-use super::state::{self, ClusterControls};
+use super::state::ClusterControls;
 use super::versions::{self, in_force, stored};
 use crate::desired::conditions;
-use crate::desired::sections::controls::{ControlsSettings, ControlsSpec};
+use crate::desired::sections::controls::ControlsSettings;
 use crate::model::{
     BUILD, Blocked, CONTROLS_FOLDER, Cause, Command, Condition, Difference, Next, NodeName, Place, Program, Request,
     Risk, Rotation, Sentence, SpecVersion, Step, Subject, SubjectKind, SubjectState, UnknownReason, Verb, Work,
@@ -28,11 +28,7 @@ pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     if !sets_up_nodes {
         return;
     }
-    let Some(controls) = ClusterControls::observed(cx) else {
-        let is_left = cx.spec.controls == Some(ControlsSpec::Off) && state::recorded(cx).is_some();
-        let step = is_left.then(|| versions::record(cx, None, found)).flatten();
-        return found.steps.extend(step);
-    };
+    let Some(controls) = ClusterControls::observed(cx) else { return };
     if controls.unknown.values().any(|why| *why == UnknownReason::NotAsked) {
         return;
     }
@@ -42,7 +38,7 @@ pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     match &cx.intent.request {
         Some(Request::Rotate(_)) => controls.rotate(found),
         // The spec can have a new brick or address for the node.
-        Some(_) if !controls.is_removed() => controls.store(found),
+        Some(_) if !(controls.is_removed() && controls.is_installed) => controls.store(found),
         Some(_) => {}
         None if cx.intent.copy.is_on_node_watch => {
             controls.install(None, found);
@@ -54,29 +50,26 @@ pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
 
 impl ClusterControls<'_> {
     fn apply(&self, found: &mut Assessment) {
+        self.store(found);
         if self.is_removed() {
             self.remove(found);
-            self.delay_others(found);
-        } else {
-            self.store(found);
         }
-        self.guard_pool(found);
+        if self.is_installed || self.runs_on_nodes() {
+            self.guard_pool(found);
+        }
     }
 
     fn store(&self, found: &mut Assessment) {
-        match self.store_copy(found) {
-            Ok(new) => self.install(new.as_ref(), found),
-            Err(why) => found.add_step(self.cannot_compare(&why)),
+        let is_blocked = found.steps.iter().any(|step| matches!(step.work, Work::Blocked(_)) && !step.is_new_default);
+        match (self.store_copy(found), self.runs_on_nodes()) {
+            (Ok(new), true) => self.install(new.as_ref(), found),
+            (Ok(new), false) => self.spread(new.as_ref(), found),
+            // The step that needs an unreadable secret already reports it.
+            (Err(_), false) if is_blocked => {}
+            (Err(why), _) => found.add_step(self.cannot_compare(&why)),
         }
-        self.delay_others(found);
-    }
-
-    /// Until the stored spec has changed, `watch` would undo the other changes.
-    fn delay_others(&self, found: &mut Assessment) {
-        let in_force = in_force(self.cx.spec);
-        if found.is_planned(&in_force) {
-            let follows = |step: &Step| !step.provides.contains(&in_force) && !step.requires.contains(&in_force);
-            found.delay(&in_force, |step| is_change(step) && follows(step));
+        if self.runs_on_nodes() {
+            delay_changes(&in_force(self.cx.spec), found);
         }
     }
 
@@ -97,8 +90,9 @@ impl ClusterControls<'_> {
         }
     }
 
+    /// Without controls, a spec with volumes alone gives way to the cluster that shares its nodes.
     fn foreign(&self) -> Option<Step> {
-        preflight::other_cluster(self.cx, &self.other_cluster()?.cluster)
+        preflight::other_cluster(self.cx, &self.other_cluster().filter(|_| self.is_installed)?.cluster)
     }
 
     /// A node that answers may have a later spec. One that does not answer at all already has a blocked step.
@@ -186,19 +180,29 @@ impl ClusterControls<'_> {
 
     /// `controls: false`. The other steps wait for it, because `watch` would undo them.
     fn remove(&self, found: &mut Assessment) {
-        let (cx, in_force) = (self.cx, in_force(self.cx.spec));
-        if let Some(node) = cx.spec.nodes.keys().find(|node| !cx.answers(node)) {
+        let (cx, removed) = (self.cx, versions::subject(self.cx.spec).is(SubjectState::Released));
+        if let Some(node) = cx.spec.nodes.keys().find(|node| self.is_installed && !cx.answers(node)) {
             let because = format!("{node} is not in service, and would go on with its own spec");
             let blocked = Blocked::new(Cause::Unknown, because, format!("bring {node} back, or keep `controls`"));
-            return found
-                .add_step(blocked.step(&subject(node), Verb::Remove, "remove the controls").provides(in_force));
+            found.add_step(blocked.step(&subject(node), Verb::Remove, "remove the controls").provides(removed.clone()));
+        } else {
+            for (name, _) in self.nodes.iter().filter(|(_, node)| node.has_controls()) {
+                let step = removal_of(name, "remove bricklayer", program::remove(program::BESIDE_VERSIONS));
+                let impact = "an edit on the node that is not applied is deleted";
+                found.add_step(step.at_risk(Risk::Overwrite, impact).provides(removed.clone()));
+            }
+            let step = versions::record(cx, None, found);
+            found.steps.extend(step);
         }
-        for step in cx.spec.nodes.keys().filter_map(|node| removal(cx, node)) {
-            let impact = "all stored versions of the spec are deleted";
-            found.add_step(step.at_risk(Risk::Overwrite, impact).provides(in_force.clone()));
-        }
-        let step = versions::record(cx, None, found);
-        found.steps.extend(step);
+        delay_changes(&removed, found);
+    }
+}
+
+/// Makes all other changes wait until `condition` is met, because `watch` would undo them.
+fn delay_changes(condition: &Condition, found: &mut Assessment) {
+    if found.is_planned(condition) {
+        let follows = |step: &Step| !step.provides.contains(condition) && !step.requires.contains(condition);
+        found.delay(condition, |step| is_change(step) && follows(step));
     }
 }
 
@@ -206,12 +210,15 @@ fn subject(node: &NodeName) -> Subject {
     Subject::on(SubjectKind::Controls, "files", node)
 }
 
-/// The step that removes the controls from a node that has them.
+/// The step that removes the spec and the controls from a node that has them.
 pub(crate) fn removal(cx: &PlanContext<'_>, node: &NodeName) -> Option<Step> {
-    cx.query_even_if_drained(node, &program::is_installed()).known().filter(|it| **it)?;
-    let summary = Sentence::new("remove the spec and bricklayer").on(node);
-    let step = Step::run(&subject(node), Verb::Remove, summary, Place::On(node.clone()), program::remove());
-    Some(step.because(Difference::ended(CONTROLS_FOLDER, "installed")))
+    cx.query_even_if_drained(node, &program::has_spec()).known().filter(|it| **it)?;
+    Some(removal_of(node, "remove the spec and bricklayer", program::remove(INSTALLATION)))
+}
+
+fn removal_of(node: &NodeName, summary: &str, command: Command) -> Step {
+    Step::run(&subject(node), Verb::Remove, Sentence::new(summary).on(node), Place::On(node.clone()), command)
+        .because(Difference::ended(CONTROLS_FOLDER, "installed"))
 }
 
 /// The step that ends `watch` on a node, before a removal that it would undo.

@@ -71,10 +71,30 @@ pub(crate) const WATCH: Installation = Installation {
 
 /// A node loses both in a step of its own, which also removes the keys of its peers.
 pub(crate) const INSTALLATION: Installation = Installation {
-    purpose: "[the spec and bricklayer](controls.md), with a link in `/usr/local/bin` and lines in `authorized_keys`",
+    purpose: "[the spec](controls.md); with `controls` also bricklayer, a link in `/usr/local/bin` and lines in `authorized_keys`",
     files: &[OwnFile::program("/etc/update-motd.d/90-bricklayer", include_str!("motd.sh"))],
     state: &[BINARY, STATE, CONTROLS_FOLDER],
     ..Installation::NOTHING
+};
+
+/// What `controls: false` removes: all but the versions of the spec. The last three show that something is left.
+pub(super) const BESIDE_VERSIONS: Installation = Installation {
+    state: &[
+        STATE,
+        "/etc/bricklayer/controls/unpacked",
+        "/etc/bricklayer/controls/key*",
+        "/etc/bricklayer/controls/known_hosts",
+        "/etc/bricklayer/controls/settings",
+        "/etc/bricklayer/controls/password",
+        "/etc/bricklayer/controls/page.pem",
+        "/etc/bricklayer/controls/offered",
+        "/etc/bricklayer/controls/runbook.md",
+        "/etc/bricklayer/controls/spec",
+        "/etc/bricklayer/controls/current",
+        "/etc/bricklayer/controls/site",
+        BINARY,
+    ],
+    ..INSTALLATION
 };
 
 /// The settings of `watch` on a node. They are a file, because they stay if the spec omits them.
@@ -111,8 +131,8 @@ pub(crate) fn peer_address(spec: &Spec, name: &NodeName) -> String {
     if management.parse::<std::net::IpAddr>().is_ok() { management } else { node.storage(name) }.to_owned()
 }
 
-/// Whether the node has controls. This costs less than [`state`].
-pub(super) fn is_installed() -> Query<bool> {
+/// Whether the node stores a spec. This costs less than [`state`].
+pub(super) fn has_spec() -> Query<bool> {
     node::exists(&path("format"))
 }
 
@@ -169,6 +189,6 @@ pub(super) fn make_password() -> Command {
     Command::changes(Program::Script(MAKE_PASSWORD), [path("password")])
 }
 
-pub(super) fn remove() -> Command {
-    Command::changes(Program::Script(REMOVE), [""; 0]).with_input(owned(&[WATCH, INSTALLATION]))
+pub(super) fn remove(installation: Installation) -> Command {
+    Command::changes(Program::Script(REMOVE), [""; 0]).with_input(owned(&[WATCH, installation]))
 }

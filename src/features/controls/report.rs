@@ -12,6 +12,8 @@ pub(crate) struct NodeControls {
     pub(super) login: Option<(String, u16)>,
     pub(super) site: Option<Site>,
     pub(crate) versions: BTreeMap<VersionName, SpecVersion>,
+    /// The versions that still have their secrets.
+    pub(super) with_secrets: BTreeSet<VersionName>,
     pub(crate) current: Option<VersionName>,
     pub(super) unapplied: Vec<String>,
     /// The release and the build of its bricklayer, if that runs.
@@ -46,6 +48,11 @@ impl Site {
 }
 
 impl NodeControls {
+    /// Whether the node has more than the versions of the spec.
+    pub(super) fn has_controls(&self) -> bool {
+        self.current.is_some() || self.site.is_some() || self.binary.is_some()
+    }
+
     pub(super) fn read(output: &Output) -> Result<Self, ReadError> {
         succeeded(output, "coreutils")?;
         let mut node = Self::default();
@@ -62,6 +69,7 @@ impl NodeControls {
                     Err(ReadError::Garbled(_)) => {}
                     Err(newer) => return Err(newer),
                 },
+                "secrets" => node.with_secrets.extend(value.parse::<VersionName>()),
                 "current" => node.current = value.parse().ok(),
                 "unapplied" => node.unapplied.push(value.to_owned()),
                 "binary" => node.binary = pair(),

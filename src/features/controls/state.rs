@@ -21,18 +21,20 @@ pub(crate) struct ClusterControls<'a> {
     pub(super) unknown: BTreeMap<&'a NodeName, UnknownReason>,
     /// The latest version according to the CIB.
     pub(super) recorded: Option<VersionName>,
+    /// Whether a node has controls, and so may have an edit of its own.
+    pub(super) is_installed: bool,
 }
 
 impl<'a> ClusterControls<'a> {
-    /// `None` unless the spec asks for controls, or a node has them. They stay if the spec omits the key, because
-    /// `watch` would otherwise go on with an old spec.
+    /// `None` if the nodes are to store the spec of another cluster, or none.
     pub(crate) fn observed(cx: &'a PlanContext<'a>) -> Option<Self> {
-        let has_them = |node| cx.query_even_if_drained(node, &program::is_installed()).known() == Some(&true);
+        let has_spec = |node| cx.query_even_if_drained(node, &program::has_spec()).known() == Some(&true);
         let is_wanted = cx.spec.controls_settings().is_some();
-        if !is_wanted && cx.spec.nodes.keys().filter(|node| has_them(node)).count() == 0 {
+        if !is_wanted && !cx.intent.copy.is_written && cx.spec.nodes.keys().filter(|it| has_spec(it)).count() == 0 {
             return None;
         }
-        let mut controls = Self { cx, nodes: BTreeMap::new(), unknown: BTreeMap::new(), recorded: recorded(cx) };
+        let (nodes, unknown) = (BTreeMap::new(), BTreeMap::new());
+        let mut controls = Self { cx, nodes, unknown, recorded: recorded(cx), is_installed: false };
         for name in cx.spec.nodes.keys() {
             match cx.query_even_if_drained(name, &program::state()) {
                 Observed::Known(node) => _ = controls.nodes.insert(name, node),
@@ -42,6 +44,9 @@ impl<'a> ClusterControls<'a> {
                 }
             }
         }
+        controls.is_installed = controls.nodes.values().any(|node| node.has_controls())
+            || (controls.recorded.is_some() && !controls.unknown.is_empty());
+        controls.recorded.take_if(|_| !controls.is_installed && !is_wanted);
         // A spec with volumes alone can share its nodes with another cluster.
         let is_guest = !is_wanted && !cx.spec.has_manager() && controls.other_cluster().is_some();
         (!is_guest).then_some(controls)
@@ -49,6 +54,11 @@ impl<'a> ClusterControls<'a> {
 
     pub(super) fn is_removed(&self) -> bool {
         self.cx.spec.controls == Some(ControlsSpec::Off)
+    }
+
+    /// Whether the nodes are to run bricklayer, and not only store the spec. That stays if the spec omits the key.
+    pub(super) fn runs_on_nodes(&self) -> bool {
+        self.cx.spec.controls_settings().is_some() || (self.is_installed && !self.is_removed())
     }
 
     pub(crate) fn is_on_all_nodes(&self) -> bool {
@@ -114,7 +124,7 @@ impl<'a> ClusterControls<'a> {
     }
 }
 
-pub(super) fn recorded(cx: &PlanContext<'_>) -> Option<VersionName> {
+fn recorded(cx: &PlanContext<'_>) -> Option<VersionName> {
     let pacemaker = cx.spec.has_manager().then(|| PacemakerState::observed(cx))?;
     pacemaker.known()?.cib.own_property(PROPERTY)?.parse().ok()
 }

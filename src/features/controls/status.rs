@@ -4,21 +4,17 @@ use super::Controls;
 use super::binary::{BinaryNeed, HINT};
 use super::program::{self, WATCH};
 use super::state::{ClusterControls, NodeControls};
-use crate::desired::TransportSpec;
 use crate::model::{Next, NodeName, Status};
 use crate::observed::PlanContext;
 use crate::report::roles::StatusPart;
 
 impl StatusPart for Controls {
     fn add_status(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
-        let Some(controls) = ClusterControls::observed(cx) else {
-            let answers = cx.spec.nodes.keys().any(|node| cx.answers(node));
-            if answers && cx.spec.controls.is_none() && cx.spec.transport != TransportSpec::Local {
-                status.notices.push("the nodes have no copy of the spec: add `controls: true` to it".to_owned());
+        let Some(controls) = ClusterControls::observed(cx).filter(|it| it.other_cluster().is_none()) else { return };
+        if !controls.runs_on_nodes() {
+            if controls.unknown.is_empty() && controls.versions().is_empty() {
+                status.notices.push(format!("the nodes do not store the spec yet: run {}", cx.suggest(Next::Apply)));
             }
-            return;
-        };
-        if controls.is_removed() || controls.other_cluster().is_some() {
             return;
         }
         if let Some(conflict) = controls.conflict() {

@@ -10,13 +10,14 @@ use super::state::{ClusterControls, NodeControls, content};
 use crate::desired::{Spec, conditions};
 use crate::model::secret_masking::{MASK, is_secret};
 use crate::model::{
-    BUILD, Blocked, Cause, Condition, Difference, Failure, FieldKind, Lane, NodeName, Place, RELEASE, Risk, Sentence,
-    SpecVersion, Stdin, Step, StepId, Subject, SubjectKind, SubjectState, UnknownReason, Verb, VersionName,
+    BUILD, Blocked, Cause, Concealed, Condition, Difference, Failure, FieldKind, Lane, NodeName, Place, RELEASE, Risk,
+    Sentence, SpecVersion, Stdin, Step, StepId, Subject, SubjectKind, SubjectState, UnknownReason, Verb, VersionName,
 };
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::agent_secrets::unreadable;
 use crate::plan::planner::Assessment;
+use crate::spec::history;
 use crate::tools::pacemaker;
 
 /// How many versions one step copies. The output of a command is limited, and a spec can have 1 MiB.
@@ -46,7 +47,10 @@ impl ClusterControls<'_> {
     /// Adds the step that makes the spec of this run the latest version, unless it is that. Returns the new version.
     pub(super) fn store_copy(&self, found: &mut Assessment) -> Result<Option<SpecVersion>, UnknownReason> {
         let (cx, latest, same) = (self.cx, self.latest(), self.same_as_copy()?);
-        if matches!(&latest[..], [only] if same.contains(only) && self.versions()[only].build == BUILD) {
+        // `watch` on the nodes is bound to the build that has stored the spec.
+        let build = self.runs_on_nodes().then_some(BUILD);
+        let is_of_build = |name| build.is_none_or(|it| self.versions()[name].build == it);
+        if matches!(&latest[..], [only] if same.contains(only) && is_of_build(only)) {
             found.met(in_force(cx.spec));
             return Ok(None);
         }
@@ -54,7 +58,8 @@ impl ClusterControls<'_> {
         let has_failed = |node: &&NodeName| cx.intent.retries_exhausted.contains_key(&step_id(cx.spec, node));
         let Some(node) = self.in_service().map(|(name, _)| name).min_by_key(has_failed) else { return Ok(None) };
         let number = latest.last().map_or(1, |it| it.number.saturating_add(1));
-        let origin = format!("{latest:?} {node} {BUILD} {}", cx.spec.written.0.with_transport(""));
+        let origin =
+            format!("{latest:?} {node} {} {}", build.unwrap_or_default(), cx.spec.written.0.with_transport(""));
         let version = SpecVersion {
             name: VersionName::new(number, &origin),
             replaces: latest,
@@ -67,7 +72,8 @@ impl ClusterControls<'_> {
         };
         let stdin = Stdin::Spec { version: Arc::new(version.clone()), content: content(cx.spec) };
         let mut step = self.step(node, stdin, Some(&version.name));
-        for replaced in &version.replaces {
+        // Without controls, the user's copy is the only one that is edited. A fresh checkout cannot know its version.
+        for replaced in version.replaces.iter().filter(|_| self.is_installed && self.runs_on_nodes()) {
             step = self.replacing(replaced, &same, step);
         }
         found.add_step(step.provides(in_force(cx.spec)));
@@ -143,7 +149,10 @@ impl ClusterControls<'_> {
         let wanted =
             node.current.as_ref().filter(|it| latest.contains(it) && versions.contains_key(it)).unwrap_or(newest);
         let Some(source) = lacking.first().and_then(|first| self.holder(first)) else {
-            return (node.current.as_ref() != Some(wanted)).then(|| self.step(name, Stdin::Nothing, Some(wanted)));
+            if self.runs_on_nodes() && node.current.as_ref() != Some(wanted) {
+                return Some(self.step(name, Stdin::Nothing, Some(wanted)));
+            }
+            return self.forget_secrets(name, node);
         };
         let copied = lacking.iter().take_while(|it| self.nodes[source].versions.contains_key(it)).take(COPIED_AT_ONCE);
         let paths: Vec<_> = copied.map(|it| program::absolute(&format!("versions/{it}"))).collect();
@@ -151,12 +160,28 @@ impl ClusterControls<'_> {
         Some(self.step(name, Stdin::FilesOf { node: source.clone(), paths }, is_last.then_some(wanted)))
     }
 
+    /// Stores the replaced versions again without their secrets. The node has the versions that replace them.
+    fn forget_secrets(&self, name: &NodeName, node: &NodeControls) -> Option<Step> {
+        let latest = self.latest();
+        let replaced =
+            node.with_secrets.iter().filter(|it| !latest.contains(it)).filter_map(|it| node.versions.get(it));
+        let (mut names, mut text) = (Vec::new(), String::new());
+        for (version, files) in replaced.filter_map(|it| Some((it, self.files(&it.name, true)?))).take(COPIED_AT_ONCE) {
+            names.push(version.name.to_string());
+            text += &version.line_without_secrets(&history::without_secrets(&files));
+        }
+        let stdin = Stdin::Concealed { version: names.join(","), text: Concealed(text.into()) };
+        (!names.is_empty()).then(|| self.step(name, stdin, None))
+    }
+
     /// An approval covers all rounds of this step, so it has the same difference in each.
     fn step(&self, node: &NodeName, stdin: Stdin, current: Option<&VersionName>) -> Step {
         let (spec, summary) = (self.cx.spec, Sentence::new("store the spec and its secrets").on(node));
-        Step::run(&on(spec, node), Verb::Write, summary, Place::On(node.clone()), program::store(stdin, current))
-            .because(Difference::file("spec", self.nodes[node].current.is_some()))
-            .provides(stored(spec, node))
+        let command = program::store(stdin, current.filter(|_| self.runs_on_nodes()));
+        let mut step = Step::run(&on(spec, node), Verb::Write, summary, Place::On(node.clone()), command);
+        // A spec that no node acts on is no difference of the cluster.
+        step.why.extend(self.runs_on_nodes().then(|| Difference::file("spec", self.nodes[node].current.is_some())));
+        step.provides(stored(spec, node))
     }
 }
 

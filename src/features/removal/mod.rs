@@ -43,7 +43,7 @@ pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     let mut phases = Phases::new(found);
     let of_controls = |step: fn(&PlanContext<'_>, &NodeName) -> Option<Step>| {
         let steps = cx.spec.nodes.keys().filter_map(move |node| step(cx, node));
-        steps.map(|step| step.at_risk(Risk::Disruptive, "the node no longer corrects drift"))
+        steps.map(|step| step.at_risk(Risk::Disruptive, "the node no longer has the spec, and corrects no drift"))
     };
     phases.add("stop watch", of_controls(controls::stop_watch));
     phases.add("connect the pool", connect);

@@ -109,6 +109,9 @@ pub(super) fn import(
         let node = nodes.find_map(|node| NodeName::new(node.get("uname")?).ok());
         let host = node.as_ref().map_or("HOST", NodeName::as_str);
         let hint = format!("to get the spec that its nodes store, run `bricklayer import --live root@{host}`");
+        let earlier =
+            "its nodes do not store the spec; use your copy, or recover it with `import --live` of bricklayer 0.3.0";
+        let hint = if observed.nodes.is_empty() { hint } else { earlier.to_owned() };
         return Err(cib.error(cib.document.root_element(), "bricklayer has built this cluster", &hint));
     }
     let new_groups = chains::find(&configuration);

@@ -72,8 +72,45 @@ fn another_login_is_no_new_version_and_a_missing_key_removes_nothing() {
     cluster.edit("controls: true\n", "");
     cluster.converge();
     assert!(!cluster.file("node02", &path("spec/bricklayer.yaml")).unwrap().contains("controls"));
-    assert!(cluster.file("node02", BINARY).is_some() && !cluster.status_text().contains("no copy of the spec"));
-    assert_shows(&Cluster::deployed(SMALL).status_text(), &["no copy of the spec: add `controls: true`"]);
+    assert!(cluster.file("node02", BINARY).is_some());
+}
+
+/// The files of the stored spec and of the controls.
+fn stored_files(cluster: &Cluster) -> Vec<String> {
+    let is_own = |path: &&String| {
+        ["controls", "watch", ".ssh", "/bricklayer/bricklayer", "bin/", "motd"].iter().any(|it| path.contains(it))
+    };
+    let paths = cluster.change_node("node02", |it| it.files.keys().filter(is_own).cloned().collect::<Vec<_>>());
+    paths.iter().map(|it| it.replace(&path(""), "").split('-').next().unwrap().to_owned()).collect()
+}
+
+#[test]
+fn without_controls_the_nodes_only_store_the_spec_and_a_fresh_checkout_may_change_it() {
+    let mut cluster = Cluster::deployed(SMALL);
+    cluster.copy.is_written = true;
+    assert!(cluster.plan().is_up_to_date() && !cluster.plan().is_empty(), "{}", cluster.plan_text());
+    cluster.converge();
+    for edit in ["192.168.7.98/24}", "192.168.7.98/24}\ncontrols: true"] {
+        cluster.set_spec(&replaced(SMALL, "192.168.7.99/24}", edit));
+        cluster.copy.base = None;
+        assert!(!needs_overwrite(&cluster));
+        if !edit.contains("controls") {
+            cluster.converge();
+            assert_eq!(stored_files(&cluster), ["format", "versions/1", "versions/2"]);
+        }
+    }
+}
+
+#[test]
+fn a_spec_with_volumes_alone_shares_its_nodes_with_a_cluster_whichever_comes_first() {
+    let guest = "apiVersion: bricklayer/v1\ncluster: guest\ntransport: simulated\nnodes: {node01: {}, node02: {}}\n";
+    let mut cluster = Cluster::blank(SMALL);
+    cluster.copy.is_written = true;
+    for text in [guest, SMALL, guest] {
+        cluster.set_spec(text);
+        cluster.converge();
+    }
+    assert_eq!(stored_files(&cluster), ["format", "versions/1", "versions/2"]);
 }
 
 #[test]
@@ -205,15 +242,14 @@ fn a_replaced_node_gets_the_spec_with_its_new_brick() {
 }
 
 #[test]
-fn false_and_the_removal_of_the_cluster_leave_nothing_of_the_controls() {
-    for (from, to) in [("controls: true", "controls: false"), ("cluster: test\n", "cluster: test\nstate: absent\n")] {
+fn false_leaves_only_the_spec_and_the_removal_of_the_cluster_leaves_nothing() {
+    let off = ("controls: true", "controls: false", &["format", "versions/1", "versions/2"][..]);
+    for (from, to, left) in [off, ("cluster: test\n", "cluster: test\nstate: absent\n", &[])] {
         let mut cluster = small();
         cluster.edit(from, to);
         blocked_plan(&cluster);
         cluster.converge();
-        let is_left =
-            |path: &String| ["controls", "watch", ".ssh", "bin/bricklayer", "motd"].iter().any(|it| path.contains(it));
-        assert_eq!(cluster.change_node("node01", |it| it.files.keys().find(|it| is_left(it)).cloned()), None);
+        assert_eq!(stored_files(&cluster), left);
     }
 }
 

@@ -17,6 +17,7 @@ pub(super) enum OverviewSection {
     Service(String),
     Backup(String),
     Notifications,
+    Spec,
     Controls,
 }
 
@@ -32,6 +33,7 @@ impl fmt::Display for OverviewSection {
             Self::Service(name) => write!(f, "service {name}"),
             Self::Backup(name) => write!(f, "backup {name}"),
             Self::Notifications => f.write_str("notifications"),
+            Self::Spec => f.write_str("spec"),
             Self::Controls => f.write_str("controls"),
         }
     }
@@ -69,6 +71,7 @@ pub(super) fn of_step(step: &Step, volumes_of_bricks: &BTreeMap<&Subject, &str>)
             OverviewSection::Notifications
         }
         _ if belongs_to("controls") || belongs_to("watch") => OverviewSection::Controls,
+        SubjectKind::Spec if step.only_stores_spec() => OverviewSection::Spec,
         SubjectKind::Spec | SubjectKind::Controls => OverviewSection::Controls,
         _ if belongs_to("certificates") => OverviewSection::Tls,
         SubjectKind::Node

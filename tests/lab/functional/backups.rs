@@ -106,12 +106,9 @@ pub fn assert_restores_a_dropped_table(server: &str) {
     sleep(STEADY_TIME);
     cluster.fail_over();
     // The spec is lost too, so the rest uses the one that the remaining node gives back.
-    let lost = std::mem::replace(&mut cluster.spec, lab.path("recovered.yaml"));
-    lab.import_live(cluster.nodes().0, &cluster.spec).exits(2);
-    assert_eq!(
-        fs::read(lab.path("recovered.secrets/backup.nightly.password")).ok(),
-        fs::read(lab.path("password")).ok()
-    );
+    let lost = std::mem::replace(&mut cluster.spec, lab.path("new/recovered.yaml"));
+    lab.import_live(cluster.nodes().0, &cluster.spec).exits(0);
+    assert_eq!(fs::read(lab.path("new/password")).ok(), fs::read(lab.path("password")).ok());
     lab.psql(VIP, "INSERT INTO rows VALUES (0)");
     cluster.settle();
     let before = now();

@@ -53,17 +53,17 @@ fn all_types_start_on_bare_nodes_and_keep_their_data_through_a_pulled_plug() {
     guide.run("init --template samba").exits(0);
     guide.adapt();
     guide.add_bob();
-    // `first_cluster` has them. Without them, `import` has to recover the spec.
+    // `first_cluster` has them. The nodes store the spec without them, too.
     guide.edit("controls: {password: {file: ./status.password}}\n", "");
     guide.edit("      - ip: {address: 192.168.7.81/24}", OTHERS);
     let mut inbox = Inbox::open(lab);
     guide.edit("\nservices:", &format!("\n{}services:", inbox.section));
     guide.run("apply").exits(0);
     guide.run("status").exits(0);
-    let recovered = lab.path("recovered.yaml");
-    lab.import_live("192.168.8.11", &recovered).exits(2);
+    let recovered = lab.path("new/recovered.yaml");
+    lab.import_live("192.168.8.11", &recovered).exits(0);
     lab.bricklayer(&["plan", &recovered]).exits(0).prints("no changes");
-    lab.shell("grep -x 'tls: true' recovered.yaml && cmp ann.password recovered.secrets/etc-site.conf").exits(0);
+    lab.shell("cmp ann.password new/ann.password").exits(0);
     fs::write(lab.path("compose.yaml"), COMPOSE).unwrap();
     fs::write(lab.path(".env"), "WORD=Yours\n").unwrap();
     guide.edit("\nservices:\n", &format!("\nservices:\n{APPLICATION}"));
@@ -88,8 +88,8 @@ fn all_types_start_on_bare_nodes_and_keep_their_data_through_a_pulled_plug() {
     let words = lab.shell("curl -fs --retry 40 --retry-delay 1 --retry-all-errors 192.168.7.83/word");
     assert_eq!(words.exits(0).stdout, "Yours\n");
     lab.shell("PASSWD=own-secret smbclient -U bob //192.168.7.81/office -c ls").exits(0);
-    lab.import_live(standby, &lab.path("alone.yaml")).exits(2).prints(&format!("{active} did not answer"));
-    lab.shell("diff -r recovered.secrets alone.secrets").exits(0);
+    lab.import_live(standby, &lab.path("alone/files.yaml")).exits(0);
+    lab.shell("cmp ann.password alone/ann.password && cmp .env alone/.env").exits(0);
     lab.sh(standby, "/usr/local/lib/bricklayer/check-nfs");
     inbox.expect(&[&format!("{active} was fenced"), "runs on one replica", "`bricklayer status files.yaml`"]);
 

@@ -179,7 +179,8 @@ fn rotate_and_remove(lab: &Lab) {
     assert!(after != before && after.lines().count() == 1, "{after}");
     lab.shell("cd new; sed -i 's/^controls: .*/controls: false/' bricklayer.yaml; bricklayer apply --allow overwrite; bricklayer plan")
         .exits(0);
-    lab.try_sh("node01", &format!("{keys} || command -v bricklayer || pgrep -x bricklayer || ls -d {FOLDER}")).exits(2);
+    lab.try_sh("node01", &format!("{keys} || command -v bricklayer || pgrep -x bricklayer || ls -d {FOLDER}/spec"))
+        .exits(2);
 }
 
 fn run_all(release: Release) {

@@ -36,6 +36,10 @@ fn quota_bitrot_and_pool_options_are_applied_imported_and_turned_off() {
     assert!(lab.sh("node02", "cat /var/lib/glusterd/options").contains("cluster.server-quorum-ratio=60%"));
     lab.wait_until("node02", "! dd if=/dev/zero of=\"/data/web site/$(date +%N)\" bs=1M count=8 conv=fsync");
 
+    // Otherwise `import` would return the stored spec.
+    for node in NODES {
+        lab.sh(node, "rm -r /etc/bricklayer/controls");
+    }
     let imported = lab.path("imported.yaml");
     let [key, known_hosts] = ["id_ed25519", "known_hosts"].map(|file| lab.ssh_dir().join(file).display().to_string());
     let login = ["--identity-file", &key, "--known-hosts", &known_hosts];

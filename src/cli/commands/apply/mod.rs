@@ -316,6 +316,7 @@ fn print_report(
 fn ask_for_approval(args: &ApplyArgs, ui: &mut Ui, plan: &Plan, cluster: &dyn Cluster) -> Result<bool, CliError> {
     let name = plan_text::heading(plan.cluster.as_str(), cluster.label());
     let question = match plan.changes().count() {
+        0 if plan.steps.iter().all(|it| it.is_stuck() || it.only_stores_spec()) => format!("Store the spec of {name}?"),
         0 if plan.is_up_to_date() => format!("Adopt {} of {name}?", count(plan.adopts().count(), "object")),
         0 => format!("Wait until {name} is up to date?"),
         1 => format!("Apply this change to {name}?"),

@@ -1,4 +1,4 @@
-//! `import --live` for a cluster with `controls`: gets the spec that its nodes have stored.
+//! `import --live` for a cluster that bricklayer manages: gets the spec that its nodes have stored.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -20,7 +20,10 @@ done
 [ -d "$controls" ] || exit 0
 cd -- "$controls"
 set -- versions/*
-if [ -e "$1" ]; then rows version cut -f 1-8 -- "$@"; fi
+if [ -e "$1" ]; then
+  rows version cut -f 1-8 -- "$@"
+  cut -f 2,9 -- "$@" | awk '$2 != "-" { print "secrets\t" $1 }'
+fi
 if [ -e current/bricklayer.yaml ] && [ -e spec/bricklayer.yaml ]; then
   current=$(readlink current)
   row current "${current##*/}"

@@ -1,4 +1,4 @@
-# remove-controls: ends `watch`, locks the other nodes out, and deletes the spec, the keys and bricklayer.
+# remove-controls: ends `watch`, locks the other nodes out, and deletes the files on standard input.
 # shellcheck disable=SC2154 # see files.sh
 set -eu
 stop_owned

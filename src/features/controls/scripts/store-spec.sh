@@ -1,4 +1,4 @@
-# store-spec [NAME]: adds the versions on standard input, and makes NAME the current one.
+# store-spec [NAME]: adds or replaces the versions on standard input, and makes NAME the current one.
 # shellcheck disable=SC2154 # see files.sh
 set -eu
 mkdir -p -- "${controls%/*}"
@@ -9,6 +9,10 @@ chmod 700 .
 [ -e format ] || echo 1 | put "$controls/format" 0600
 while IFS= read -r line; do
   name=$(printf '%s\n' "$line" | cut -f 2)
+  # A version that loses its secrets must not leave them here.
+  for folder in unpacked/*; do
+    if [ "$folder" = "unpacked/$name" ] && [ "$folder" != "$(readlink current)" ]; then rm -rf -- "$folder"; fi
+  done
   printf '%s\n' "$line" | put "$controls/versions/${name##*/}" 0600
 done
 sync -- . ..
