@@ -4,44 +4,68 @@ use super::run;
 use crate::scripts::sandbox::Sandbox;
 
 const ID: &str = "a2ddad4b-281c-4ac1-abdd-07ca59441370";
+const RECORDINGS: [&str; 2] = [
+    include_str!("../../samples/brick-errors/glusterfs-10.3.log"),
+    include_str!("../../samples/brick-errors/glusterfs-11.1.log"),
+];
 
-/// A line as GlusterFS 10 and 11 write it.
-fn line(operation: &str, translator: &str, errno: u8) -> String {
-    format!(
-        "[2027-01-02 06:50:38.758500 +0000] E [MSGID: 115068] [server-rpc-fops_v2.c:1369:server4_cbk] 0-vol-server: \
-         {operation} info [{{frame=23099}}, {{fd_no=14}}, {{uuid_utoa={ID}}}, {{client=CTX_ID:d7-PID:4850}}, \
-         {{error-xlator{translator}}}, {{errno={errno}}}, {{error=Some error}}] \n"
-    )
+/// The recorded line in which the server reports this failure.
+fn line(recording: &'static str, operation: &str, errno: u8) -> &'static str {
+    let (start, end) = (format!("-server: {operation} info"), format!("{{errno={errno}}}"));
+    recording.lines().find(|line| line.contains(&start) && line.contains(&end)).expect("it was recorded")
+}
+
+fn defects(volume: &str, log: &str) -> String {
+    run(&Sandbox::new(), &format!("volume={volume}; print_defects <<'LOG'\n{log}\nLOG"))
 }
 
 #[test]
-fn only_an_error_of_this_volumes_disk_is_a_defect() {
-    for (line, defect) in [
-        (line("READ", "=vol-posix", 5), format!("read.{ID}\n")),
-        (line("RCHECKSUM", "=vol-posix", 61), format!("read.{ID}\n")),
-        (line("WRITE", "=vol-posix", 121), format!("write.{ID}\n")),
-        (line("FSYNC", ": vol-posix", 5), format!("write.{ID}\n")),
-        (line("WRITE", "=vol-posix", 28), "../refused\n".to_owned()),
-        (line("LOOKUP", "=vol-posix", 117), "other\n".to_owned()),
-        (line("GETXATTR", "=vol-posix", 61), String::new()),
-        (line("WRITE", "=vol-posix", 9), String::new()),
-        (line("WRITE", "=other-vol-posix", 5), String::new()),
-    ] {
-        assert_eq!(run(&Sandbox::new(), &format!("printf '%s' '{line}' | print_defects")), defect, "{line}");
+fn each_recorded_error_of_the_disk_is_the_right_defect() {
+    for recording in RECORDINGS {
+        for (operation, kind) in [("READ", "read"), ("CHKSUM", "read"), ("WRITE", "write"), ("SYNC", "write")] {
+            let of = |errno| defects("vol", line(recording, operation, errno));
+            for errno in [5, 61] {
+                let id = &line(recording, operation, errno).split_once("uuid_utoa=").unwrap().1[..ID.len()];
+                assert_eq!(of(errno), format!("{kind}.{id}\n"), "{operation} {errno}");
+            }
+            assert_eq!(of(28), if kind == "write" { "../refused\n" } else { "" }, "{operation}");
+            assert_eq!(of(9), "", "{operation}");
+        }
+        assert_eq!(defects("vol", line(recording, "LOOKUP", 5)), "other\n");
     }
 }
 
 #[test]
-fn each_error_since_the_first_round_is_read_once_also_across_a_rotation() {
-    let (write, read) = (line("WRITE", "=vol-posix", 5), line("READ", "=vol-posix", 5));
-    let commands = format!(
-        r#"brick_logs=$stored log=$stored/brick.log && mkdir -p "$volatile/defects"
-        round() {{ read_logs; echo $(ls "$volatile/defects" | cut -d . -f 1); rm -f "$volatile"/defects/*; }}
-        printf '{write}' >"$log"; round
-        printf '{read}' >>"$log"; round; round
-        printf '{write}' >>"$log"; mv "$log" "$log.1"; printf '{read}' >"$log"; round"#
-    );
-    assert_eq!(run(&Sandbox::new(), &commands), "\nread\n\nread write\n");
+fn other_volumes_and_other_translators_cause_no_defect() {
+    for recording in RECORDINGS {
+        assert_eq!(defects("ol", recording), "");
+        let others: Vec<_> = recording.lines().filter(|line| !line.contains("-server: ")).collect();
+        assert_eq!(defects("vol", &others.join("\n")), "");
+    }
+}
+
+#[test]
+fn each_error_since_the_first_round_is_read_once_across_each_kind_of_rotation() {
+    let lines = [("SYNC", 5), ("READ", 61), ("WRITE", 61), ("LOOKUP", 5)];
+    let [old, seen, unseen, new] = lines.map(|(operation, errno)| line(RECORDINGS[0], operation, errno));
+    for rotation in [
+        r#"mv "$log" "$log.1""#,
+        // These are `copytruncate` of logrotate, and the supervisor, which copies only the end.
+        r#"cp "$log" "$log.1"; : >"$log""#,
+        r#"tail -c 500 "$log" >"$log.1"; : >"$log""#,
+    ] {
+        let commands = format!(
+            r#"brick_logs=$stored log=$stored/brick.log && mkdir -p "$volatile/defects"
+            round() {{ read_logs; echo $(ls "$volatile/defects" | cut -d . -f 1); rm -f "$volatile"/defects/*; }}
+            rotate() {{ rm -f "$log.1"; {rotation}; }}
+            echo '{old}' >"$log"; round
+            echo '{seen}' >>"$log"; round; round
+            echo '{unseen}' >>"$log"; rotate; echo '{new}' >>"$log"; round
+            head -c 360 "$log" >"$log.1"; round
+            rotate; : >>"$log"; round; round"#
+        );
+        assert_eq!(run(&Sandbox::new(), &commands), "\nread\n\nother write\n\n\n\n", "{rotation}");
+    }
 }
 
 #[test]

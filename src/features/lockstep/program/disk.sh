@@ -19,11 +19,26 @@ has_defect() {
   return 1
 }
 
-# print_log_news BEFORE NOW: takes two lists of the logs, with their inodes and sizes. So a rotation hides no line.
+# list_logs: prints for each log its inode, its size, the time of its last entry, its rotated copy, and its path.
+list_logs() {
+  for log in "$brick_logs"/*.log; do
+    last=$(tail -qc 8192 -- "$log.1" "$log" | grep -aoE '^\[[-0-9]{10} [0-9:.]{15}' | sort | tail -n 1 | tr ' ' _)
+    echo "$(stat -c '%i %s' -- "$log" || echo - 0) ${last:--} $(stat -c %i.%s.%Y -- "$log.1" || echo -) $log"
+  done 2>/dev/null
+}
+
+# print_log_news BEFORE NOW: takes two of those lists. A rotation renames a log, or copies all or a part of it and then
+# truncates it. No offset survives that, so the times of the entries then show which ones are new.
 print_log_news() {
-  echo "$2" | while read -r inode size file; do
-    seen=$(echo "$1" | awk -v inode="$inode" -v size="$size" '$1 == inode && $2 <= size { print $2 }')
-    [ "$seen" = "$size" ] || tail -c "+$((${seen:-0} + 1))" -- "$file"
+  echo "$2" | while read -r inode size _ copy log; do
+    read -r old_inode seen last old_copy _ <<LOG
+$(echo "$1" | awk -v file="$log" '$5 == file')
+LOG
+    if [ "$inode $copy" != "$old_inode $old_copy" ] || [ "$size" -lt "$seen" ]; then
+      cat -- "$log.1" "$log" | awk -v last="$last" '$4 == "E" && $1 "_" $2 > last'
+    elif [ "$size" != "$seen" ]; then
+      tail -c "+$((seen + 1))" -- "$log"
+    fi 2>/dev/null
   done
 }
 
@@ -34,11 +49,11 @@ print_defects() {
     $4 != "E" || !match($0, /[{]errno=[0-9]+[}][^=]*=[^=]*$/) { next }
     { errno = substr($0, RSTART + 7) + 0; is_io = errno ~ /^(5|74|117)$/ }
     $0 !~ "[{]error-xlator[=: ]+" volume "-posix[}]" { next }
-    !match($0, /-server: (READV?|RCHECKSUM|WRITEV?|FSYNC|sync|fsync) [^}]*[}][^}]*[}], [{]uuid_utoa=[-0-9a-f]+/) {
+    !match($0, /-server: (READ|CHKSUM|WRITE|SYNC) info [^}]*[}][^}]*[}], [{]uuid_utoa=[-0-9a-f]+/) {
       if (is_io) print "other"
       next
     }
-    { kind = substr($0, RSTART + 9, 1) == "R" ? "read" : "write"; id = substr($0, RSTART + RLENGTH - 36, 36) }
+    { kind = substr($0, RSTART + 9, 1) ~ /[RC]/ ? "read" : "write"; id = substr($0, RSTART + RLENGTH - 36, 36) }
     is_io || errno ~ /^(61|67|84|110|121)$/ { print kind "." id }
     errno == 28 && kind == "write" { print "../refused" }' | sort -u
 }
@@ -46,10 +61,11 @@ print_defects() {
 read_logs() {
   logs=$(stat -c '%i %s %n' -- "$brick_logs"/*.log "$brick_logs"/*.log.1 2>/dev/null)
   if [ "$logs" = "${known_logs-}" ]; then return; fi
-  if known_logs=$(cat -- "$volatile/logs" 2>/dev/null); then
-    for defect in $(print_log_news "$known_logs" "$logs" | print_defects); do : >"$volatile/defects/$defect"; done
+  positions=$(list_logs)
+  if before=$(cat -- "$volatile/log-positions" 2>/dev/null); then
+    for defect in $(print_log_news "$before" "$positions" | print_defects); do : >"$volatile/defects/$defect"; done
   fi
-  put logs "$logs" && known_logs=$logs
+  put log-positions "$positions" && known_logs=$logs
 }
 
 # reserve_logs: a brick must be able to log an error on a full root disk too.
