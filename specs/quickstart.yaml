@@ -12,9 +12,6 @@ cluster: quickstart
 # bricklayer simulates the nodes. `bricklayer init --server …` writes a spec for real ones.
 transport: simulated
 
-# Encrypts the traffic between the nodes, and that of the database.
-tls: true
-
 # The nodes get this spec and bricklayer. They correct drift, and serve a status page.
 controls: true
 

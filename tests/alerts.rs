@@ -91,7 +91,7 @@ fn query(address: &str, query: &str) -> String {
 fn prometheus_fires_an_alert_for_a_lost_node_and_answers_the_queries_of_the_dashboard() {
     let folder = tempfile::tempdir().unwrap();
     run_quickstart(folder.path(), 0, &["apply", "--yes"]);
-    let (_watch, target) = start_listening(folder.path(), &["--listen", "127.0.0.1:0"]);
+    let (_watch, target) = start_listening(folder.path(), &["--listen", "127.0.0.1:0", "--no-token"]);
     let (_prometheus, address) = start_prometheus(folder.path(), &target);
     let lost = r#"ALERTS{alertname="BricklayerNodeUnreachable",node="node01",alertstate="firing"}"#;
     wait_for("node01", || query(&address, "bricklayer_node_reachable == 1"));

@@ -130,7 +130,7 @@ fn values_are_written_as_glusterd_needs_them() {
     let options = "options: {cluster.quorum-type: AUTO, auth.allow: '10.0.0.1, 10.0.0.2', features.trash: on, \
                    features.trash-dir: bin}";
     let mount = "mounts: {m: {volume: v, path: /m, options: ['xlator-option=*client*.ping-timeout=15']}}\n";
-    SimulatedPool::new().write(&(volume(options) + mount)).converges("apply --yes");
+    SimulatedPool::new().write(&(volume(options) + mount + "tls: false\n")).converges("apply --yes");
 }
 
 #[test]
@@ -144,7 +144,7 @@ fn tls_is_refused_without_certificates_and_disruptive_with_them() {
     let pool = SimulatedPool::new();
     pool.volume("options: {client.ssl: on, server.ssl: on}");
     pool.run("apply --yes", 3, &["a lacks /usr/lib/ssl/glusterfs.ca"]);
-    pool.volume("").run("plan", 2, &["create volume v"]);
+    pool.write(&(volume("") + "tls: false\n")).run("plan", 2, &["create volume v"]);
     pool.converges("apply --yes");
     pool.volume("options: {server.ssl: on}").run("apply --yes --allow disruptive", 3, &["turns on TLS"]);
     pool.volume(

@@ -92,7 +92,7 @@ fn watch_and_other_commands_share_one_simulated_cluster() {
 fn watch_has_the_options_for_changes() {
     for option in ["--dry-run", "--timeout=0s"] {
         let folder = tempfile::tempdir().expect("a temporary folder");
-        let args = [option, "--yes", "-ojson", "--listen", "127.0.0.1:0"];
+        let args = [option, "--yes", "-ojson", "--listen", "127.0.0.1:0", "--no-token"];
         let (_watch, log) = start(folder.path(), &args);
         let address = listening_address(&log);
         wait_for("200 OK", || get(&address, "/readyz", ""));
@@ -107,7 +107,7 @@ fn metrics_after_node_loss() -> String {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let bricklayer = |code: i32, args: &[&str]| run_quickstart(folder.path(), code, args);
     bricklayer(0, &["apply", "--yes"]);
-    let (_watch, address) = start_listening(folder.path(), &["--listen", "127.0.0.1:0"]);
+    let (_watch, address) = start_listening(folder.path(), &["--listen", "127.0.0.1:0", "--no-token"]);
     wait_for("200 OK", || get(&address, "/readyz", ""));
     assert!(get(&address, "/healthz", "").ends_with("\r\n\r\nok\n"));
 
@@ -182,15 +182,47 @@ fn promtool_finds_no_problem_in_the_metrics() {
 }
 
 #[test]
-fn metrics_and_pages_beyond_loopback_need_a_token() {
+fn watch_creates_a_private_token_and_keeps_it() {
     let folder = tempfile::tempdir().expect("a temporary folder");
-    let refused = run(QUICKSTART.as_ref(), folder.path(), &["watch", "--listen", "0.0.0.0:0"]);
-    assert!(refused.status.code() == Some(1) && String::from_utf8_lossy(&refused.stderr).contains("--token-file"));
+    let file = folder.path().join("watch.token");
+    let tokens = [(); 2].map(|()| {
+        let (_watch, address) = start_listening(folder.path(), &["--dry-run", "--listen", "127.0.0.1:0"]);
+        assert!(get(&address, "/metrics", "").starts_with("HTTP/1.1 401"));
+        let token = std::fs::read_to_string(&file).unwrap();
+        wait_for("200 OK", || get(&address, "/metrics", &format!("Authorization: Bearer {}\r\n", token.trim())));
+        assert!(!logged(&folder.path().join("watch.log")).contains(token.trim()));
+        token
+    });
+    assert_eq!(tokens[0], tokens[1]);
+    assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600);
+}
+
+#[test]
+fn without_a_token_only_local_host_names_are_served() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let (_watch, address) = start_listening(folder.path(), &["--dry-run", "--listen", "127.0.0.1:0", "--no-token"]);
+    let status = |host: &str| {
+        let (mut connection, mut response) = (TcpStream::connect(&address).unwrap(), String::new());
+        write!(connection, "GET /unknown HTTP/1.1\r\nHost: {host}\r\n\r\n").unwrap();
+        connection.read_to_string(&mut response).unwrap();
+        response.split(' ').nth(1).unwrap().to_owned()
+    };
+    assert_eq!(["localhost:9750", "127.0.0.1", "[::1]:9750"].map(status), ["404"; 3]);
+    assert_eq!(["example.com:9750", "127.0.0.1.example.com", "localhost.example.com"].map(status), ["421"; 3]);
+}
+
+#[test]
+fn metrics_and_pages_beyond_loopback_need_a_certificate_and_a_token() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    for (more, hint) in [(&[][..], "--certificate FILE"), (&["--no-tls", "--no-token"], "remove `--no-token`")] {
+        let refused = run(QUICKSTART.as_ref(), folder.path(), &[&["watch", "--listen", "0.0.0.0:0"], more].concat());
+        assert!(refused.status.code() == Some(1) && String::from_utf8_lossy(&refused.stderr).contains(hint));
+    }
 
     let file = folder.path().join("token");
     std::fs::write(&file, "s3cret\n").unwrap();
     std::fs::set_permissions(&file, Permissions::from_mode(0o600)).unwrap();
-    let args = ["--listen", "0.0.0.0:0", "--token-file", file.to_str().unwrap()];
+    let args = ["--listen", "0.0.0.0:0", "--no-tls", "--token-file", file.to_str().unwrap()];
     let (_watch, address) = start_listening(folder.path(), &args);
     let status = |headers: &str| get(&address, "/metrics", headers).split(' ').nth(1).unwrap().to_owned();
     assert_eq!(status(""), "401");
@@ -206,7 +238,7 @@ fn metrics_and_pages_beyond_loopback_need_a_token() {
 #[test]
 fn open_status_pages_leave_connections_for_metrics() {
     let folder = tempfile::tempdir().expect("a temporary folder");
-    let (_watch, address) = start_listening(folder.path(), &["--dry-run", "--listen", "127.0.0.1:0"]);
+    let (_watch, address) = start_listening(folder.path(), &["--dry-run", "--listen", "127.0.0.1:0", "--no-token"]);
     let open = || {
         let (mut connection, mut status) = (TcpStream::connect(&address).unwrap(), [0; 12]);
         connection.write_all(b"GET /?events HTTP/1.1\r\n\r\n").unwrap();

@@ -9,6 +9,7 @@ use super::sections::services::StorageSections;
 use super::{Brick, FailoverDomain, Mount, Resource, Service, ServiceState, Spec, Volume, VolumeState};
 use crate::model::{FileContents, MountName, NodeName, SecretRef, ServiceName, VolumeName, canonical_host};
 use crate::tools::gluster_options;
+use crate::tools::gluster_options::special::{TLS, TLS_FILES};
 
 impl Spec {
     /// The files that its Compose applications were read from.
@@ -41,9 +42,18 @@ impl Spec {
             || self.absent.has_manager()
     }
 
-    /// Whether the spec turns TLS on.
+    /// Whether bricklayer turns TLS on, by the key `tls` or by default.
     pub(crate) fn has_tls(&self) -> bool {
-        self.tls.as_ref().is_some_and(|tls| tls.settings().is_some())
+        self.tls
+            .as_ref()
+            .map_or_else(|| self.leaves_tls_to_default() && !self.tls_stays, |tls| tls.settings().is_some())
+    }
+
+    /// Whether the spec has volumes, and neither `tls` nor volume options for certificates of the user's own.
+    pub(crate) fn leaves_tls_to_default(&self) -> bool {
+        let is_own = |option: &str| TLS.contains(&option) || TLS_FILES.contains(&option);
+        let mut options = self.present_volumes().flat_map(|(_, volume)| volume.options.keys());
+        self.tls.is_none() && !self.volumes.is_empty() && !options.any(|option| is_own(option))
     }
 
     /// `None` unless the spec asks for controls on the nodes.

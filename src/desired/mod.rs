@@ -93,11 +93,14 @@ pub struct Spec {
     /// Who adds the node names to `/etc/hosts`. The default is `unmanaged`.
     #[serde(default)]
     pub hosts: Hosts,
-    /// `tls: true` encrypts all traffic of GlusterFS, and lets PostgreSQL accept TLS. bricklayer creates and renews the
-    /// certificates. Turning it on or off pauses a running cluster, and needs `--allow disruptive`. If you leave the key
-    /// out, TLS stays as it is.
+    /// By default, all traffic of GlusterFS is encrypted, and the databases accept TLS. bricklayer creates and renews the
+    /// certificates. `tls: false` turns that off. Turning it on or off pauses a running cluster, and needs
+    /// `--allow disruptive`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<TlsSpec>,
+    /// Whether the default of `tls` does not apply, because the pool has to stay as it is.
+    #[serde(skip)]
+    pub tls_stays: bool,
     /// `controls: true` puts bricklayer itself on each node. The nodes then correct drift and serve a status page, and
     /// root can run every command there. If you leave the key out, they keep doing so. `false` removes bricklayer from
     /// them, and needs `--allow overwrite`. The nodes store the spec with its secrets in either case.
@@ -186,6 +189,7 @@ impl Spec {
             transport,
             hosts: Hosts::default(),
             tls: None,
+            tls_stays: false,
             controls: None,
             nodes: BTreeMap::new(),
             pool_options: BTreeMap::new(),
@@ -219,6 +223,7 @@ impl Spec {
             transport: reader.required("transport", TransportSpec::HINT).unwrap_or(TransportSpec::Simulated),
             hosts: reader.optional("hosts").unwrap_or_default(),
             tls: reader.optional("tls"),
+            tls_stays: false,
             controls: reader.optional("controls"),
             nodes: reader.objects("nodes", Some(Node::default)),
             pool_options: reader.optional("poolOptions").unwrap_or_default(),

@@ -187,7 +187,7 @@ impl Roles for StateRoles {
             containers::images::state::other_image,
             neighbours::ports::taken,
         ],
-        stages: &[migration::stage::apply, images::state::stage],
+        stages: &[migration::stage::apply, images::state::stage, tls::default::stage],
     };
 }
 
@@ -223,7 +223,7 @@ impl Roles for PlanRoles {
             &HealthChecks,
             &Notifications,
         ],
-        transitions: &[&migration::planner::assess, &retire::assess, &tls::switch::assess],
+        transitions: &[&migration::planner::assess, &retire::assess, &tls::switch::assess, &access::announce_default],
         controls: &controls::assess,
         removal: &removal::assess,
         other_manager: rgmanager::replace_steps,

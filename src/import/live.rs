@@ -211,11 +211,11 @@ fn net_device(keys: &Keys) -> Option<QuorumDevice> {
         _ => return None,
     };
     let tls = match get("net.tls").unwrap_or(corosync::DEFAULT_TLS) {
-        "off" => None,
-        "required" => Some(Tls::Required),
-        _ => Some(Tls::On),
+        "off" => Tls::Off,
+        "required" => Tls::Required,
+        _ => Tls::On,
     };
-    Some(QuorumDevice { host: Address::new(get("net.host")?).ok()?, algorithm, tls })
+    Some(QuorumDevice { host: Address::new(get("net.host")?).ok()?, algorithm, tls: Some(tls) })
 }
 
 /// Imports a running cluster from the answers of all its nodes. The configuration is that of the first node.

@@ -54,7 +54,7 @@ pub fn describe(cluster: &str, login: &SshSpec, servers: &[NewServer]) -> SpecSt
     let (mut start, names) = (SpecStart::default(), names(servers));
     let login = flow_map(&SshSpec { sudo: servers.iter().any(|it| !it.facts.is_root), ..login.clone() });
     start.text = format!(
-        "apiVersion: bricklayer/v1\ncluster: {cluster}\ntransport: {{ssh: {login}}}\ntls: true\n\
+        "apiVersion: bricklayer/v1\ncluster: {cluster}\ntransport: {{ssh: {login}}}\n\
          controls: {{password: {{file: ./status.password}}}}\nnodes:\n"
     );
     // Two servers keep the data: those with a place for it, if there are more.

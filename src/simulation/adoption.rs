@@ -13,10 +13,12 @@ const EXISTING: &str = "\
 apiVersion: bricklayer/v1
 cluster: test
 transport: simulated
+tls: false
 nodes: {node01: {id: 1}, node02: {id: 2}}
 volumes:
   data:
     replica: 2
+    clients: ['*']
     bricks: [node01:/bricks/data/brick, node02:/bricks/data/brick]
     options: {network.ping-timeout: 42, client.tcp-user-timeout: 0, performance.cache-size: 64MB}
 mounts:

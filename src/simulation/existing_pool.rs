@@ -60,6 +60,13 @@ fn has_step(report: &Report, verb: Verb) -> bool {
     report.left.steps.iter().any(|step| step.verb == verb)
 }
 
+/// A pool that has volumes gets TLS only with `--allow disruptive`.
+#[track_caller]
+fn assert_only_tls_is_left(report: &Report) {
+    let left: Vec<&str> = report.left.steps.iter().map(|step| &*step.id.0).collect();
+    assert_eq!(left, ["tls/test/change-tls"]);
+}
+
 /// A pool that knows node03 only by `name`. node03 has just lost power.
 fn pool_with_lost_node(name: &str) -> World {
     let create = "volume create data node03:/bricks/data/brick";
@@ -103,7 +110,7 @@ fn no_second_pool_is_created_while_the_node_with_the_volumes_is_off_or_does_not_
         assert_eq!(apply(&mut world, interference).verdict, Verdict::Blocked);
         assert!(world.nodes.values().all(|node| node.glusterd.peers.is_empty()));
         world.restore();
-        assert_eq!(apply(&mut world, Interference::None).verdict, Verdict::UpToDate);
+        assert_only_tls_is_left(&apply(&mut world, Interference::None));
     }
 }
 
@@ -120,8 +127,7 @@ fn a_brick_keeps_its_volume_id_while_only_blank_nodes_run_glusterd() {
     let sim = Simulated::new(set_up(&["volume create data node03:/bricks/data/brick"]));
     sim.by_hand(&node("node03"), "systemctl", &["stop", "glusterd"]);
     let mut world = sim.world().clone();
-    let report = apply(&mut world, Interference::None);
-    assert_eq!(report.verdict, Verdict::UpToDate, "{:#?}", report.left.steps);
+    assert_only_tls_is_left(&apply(&mut world, Interference::None));
 }
 
 #[test]

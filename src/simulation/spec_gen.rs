@@ -99,7 +99,6 @@ fn volume(rng: &mut Rng, spec: &Spec, name: &VolumeName) -> Volume {
         lockstep_by_default: false,
         clients: None,
         verify: None,
-        open_by_default: false,
         allow_root_partition: storage == BrickStorage::Root,
         state,
     }

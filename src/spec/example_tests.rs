@@ -79,7 +79,7 @@ fn complete(example: &str) -> String {
         ("volumes", format!("volumes: {{data00: {{{replica}{bricks}}}}}\n")),
     ];
     if section == "watchdog" {
-        parts.push(("quorumDevice", "quorumDevice: {host: qd1}\n".to_owned()));
+        parts.push(("quorumDevice", "quorumDevice: {host: qd1, tls: off}\n".to_owned()));
     }
     if needs_pacemaker {
         parts.push(("mounts", format!("mounts: {{gldata00: {{volume: data00, path: /gldata00{image}}}}}\n")));

@@ -11,7 +11,7 @@
 use std::convert::Infallible;
 use std::hint::black_box;
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,9 +20,10 @@ use axum::Router;
 use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::http::header::{
-    AUTHORIZATION, CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, HeaderMap, WWW_AUTHENTICATE,
+    AUTHORIZATION, CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, HOST, HeaderMap, WWW_AUTHENTICATE,
     X_CONTENT_TYPE_OPTIONS,
 };
+use axum::http::uri::Authority;
 use axum::http::{Method, StatusCode, Uri};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
@@ -207,11 +208,25 @@ async fn refuse_changes(request: Request, next: Next) -> Response {
 }
 
 async fn require_token(State(token): State<Option<Token>>, request: Request, next: Next) -> Response {
-    if token.is_none_or(|token| token.is_in(request.headers())) {
-        return next.run(request).await;
+    match token {
+        Some(token) if !token.is_in(request.headers()) => {
+            let refusal = text(StatusCode::UNAUTHORIZED, "the token is missing or wrong\n");
+            ([(WWW_AUTHENTICATE, "Basic realm=\"bricklayer\"")], refusal).into_response()
+        }
+        None if names_other_host(request.headers()) => {
+            text(StatusCode::MISDIRECTED_REQUEST, "without a token, use `localhost` or a loopback address\n")
+        }
+        _ => next.run(request).await,
     }
-    let refusal = text(StatusCode::UNAUTHORIZED, "the token is missing or wrong\n");
-    ([(WWW_AUTHENTICATE, "Basic realm=\"bricklayer\"")], refusal).into_response()
+}
+
+/// A web page can point its own host name at a loopback address, and then read the answers (DNS rebinding).
+fn names_other_host(headers: &HeaderMap) -> bool {
+    let is_local = |host: &str| {
+        host.eq_ignore_ascii_case("localhost")
+            || host.trim_matches(['[', ']']).parse().is_ok_and(|ip: IpAddr| ip.to_canonical().is_loopback())
+    };
+    headers.get(HOST).is_some_and(|host| !Authority::try_from(host.as_bytes()).is_ok_and(|it| is_local(it.host())))
 }
 
 async fn cluster_page(State(pages): State<Pages>, uri: Uri) -> Response {

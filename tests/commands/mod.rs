@@ -106,7 +106,10 @@ fn every_example_in_the_help_is_a_valid_command_line() {
 #[test]
 fn a_fence_test_names_the_test_of_the_watchdog() {
     let folder = Folder::new();
-    folder.write("bricklayer.yaml", &format!("{SPEC}quorumDevice: {{host: qd1}}\nwatchdog: {{module: softdog}}\n"));
+    folder.write(
+        "bricklayer.yaml",
+        &format!("{SPEC}quorumDevice: {{host: qd1, tls: off}}\nwatchdog: {{module: softdog}}\n"),
+    );
     folder.run("apply --yes", 0);
     assert!(String::from_utf8(folder.run("fence test --yes node02", 0).stderr).unwrap().contains("test-watchdog"));
 }

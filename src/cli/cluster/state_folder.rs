@@ -19,9 +19,14 @@ const VERSION_FILE: &str = "format-version";
 
 /// The state folder of `cluster`, whose spec is `file`.
 pub(crate) fn path(state_dir: Option<&Path>, file: &Path, cluster: &ClusterName) -> PathBuf {
+    root(state_dir, file).join(cluster.as_str())
+}
+
+/// The folder that has the state folders of the spec `file` and of those beside it.
+pub(crate) fn root(state_dir: Option<&Path>, file: &Path) -> PathBuf {
     let next_to_spec = || file.parent().unwrap_or(Path::new("")).join(".bricklayer");
     let usual = || if on_node::has_spec(file) { PathBuf::from(STATE) } else { next_to_spec() };
-    state_dir.map_or_else(usual, Path::to_owned).join(cluster.as_str())
+    state_dir.map_or_else(usual, Path::to_owned)
 }
 
 /// Creates the folder, or checks that this user and this version of bricklayer can use it.
@@ -33,7 +38,7 @@ pub(crate) fn prepare(folder: &Path) -> Result<(), CliError> {
 
 /// Creates a folder that only its owner can read. An existing folder must belong to this user and must not be writable
 /// for others, who could place links in it that redirect our writes.
-fn create_private(folder: &Path) -> io::Result<()> {
+pub(crate) fn create_private(folder: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
     let metadata = fs::symlink_metadata(folder)?;
     let problem = if !metadata.is_dir() {

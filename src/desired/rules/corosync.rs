@@ -89,7 +89,7 @@ fn check_votes(spec: &Spec, findings: &mut Findings) {
             let half = count / 2;
             let message =
                 format!("if the {count} nodes split into two groups of {half}, both lose quorum and stop all services");
-            let hint = "add a quorum device, `quorumDevice: {host: qd1}`, or another node";
+            let hint = "add a quorum device, `quorumDevice: {host: qd1, tls: required}`, or another node";
             findings.warn(SpecPath::of(["nodes"]), "even-votes", message, hint);
         }
         return;
@@ -116,7 +116,7 @@ fn check_tls(device: &QuorumDevice, path: &SpecPath, findings: &mut Findings) {
         None => {
             let message = format!("without TLS, any machine that impersonates {host} on the network controls its vote");
             let hint = "write `tls: required`, which needs certificates, or `tls: off` if you trust the network";
-            findings.warn(path.clone(), "quorum-device-in-clear", message, hint);
+            findings.error_if_new(path.clone(), "quorum-device-in-clear", message, hint);
         }
         Some(Tls::On) => {
             let message =

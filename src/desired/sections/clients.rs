@@ -34,6 +34,10 @@ impl VolumeClient {
         }
     }
 
+    pub(crate) fn anyone() -> Self {
+        Self(ANYONE.to_owned())
+    }
+
     pub(crate) fn as_str(&self) -> &str {
         &self.0
     }

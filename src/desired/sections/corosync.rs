@@ -59,7 +59,7 @@ pub struct QuorumDevice {
     /// Which part of a split cluster gets the vote. The default is `ffsplit`.
     #[serde(default)]
     pub algorithm: Algorithm,
-    /// Whether the nodes and the host use TLS. The default is `off`.
+    /// Whether the nodes and the host use TLS. Write `required`, or `off` if you trust the network.
     ///
     /// With `on` or `required`, each node needs a certificate that the host has signed. `bricklayer plan` prints the
     /// command that creates the certificates.

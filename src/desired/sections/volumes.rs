@@ -65,12 +65,9 @@ pub struct Volume {
     /// the names in their certificates. `[]` admits only the nodes, and `["*"]` admits all machines.
     /// Taking access away needs `--allow disruptive`.
     ///
-    /// The default is `[]` for a new volume that a service uses. Any other volume keeps the access that it has.
+    /// The default is `[]`. If you delete the key, the machines that it listed by name or address stay admitted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clients: Option<Vec<VolumeClient>>,
-    /// Whether that default is off, for a saved plan of a release without it.
-    #[serde(skip)]
-    pub open_by_default: bool,
     /// A group of options for a workload. An option in `options` takes precedence.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub profile: Option<Profile>,

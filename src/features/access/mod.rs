@@ -1,7 +1,7 @@
-//! Who may mount a volume: the key `clients`, and the default that closes the new volumes of services.
+//! Who may mount a volume: the key `clients`, and its default, which admits only the nodes.
 
 pub(crate) mod options;
-mod rules;
+pub(crate) mod rules;
 mod runbook;
 mod status;
 #[cfg(test)]
@@ -9,16 +9,36 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use crate::desired::Spec;
 use crate::desired::roles::SpecRules;
 use crate::desired::roles::VolumeAccess;
+use crate::desired::{Spec, subjects};
 use crate::model::{Chapter, Findings, VolumeName};
 use crate::observed::PlanContext;
 use crate::observed::failover::takeover::{Gaps, Takeover};
+use crate::observed::gluster::GlusterState;
 use crate::observed::roles::TakeoverCheck;
+use crate::plan::new_default::NewDefault;
+use crate::plan::planner::Assessment;
 use crate::plan::roles::AccessOptions;
 use crate::report::roles::{Chapters, Notices};
 use crate::tools::gluster::VolumeInfo;
+
+/// Names the deployed volumes that the default closes. It runs after the switch of TLS, which waits for all other steps.
+pub(super) fn announce_default(cx: &PlanContext<'_>, found: &mut Assessment) {
+    let gluster = GlusterState::observed(cx);
+    for (name, volume) in cx.spec.present_volumes() {
+        if gluster.volume(name).is_some_and(|it| it.was_started && options::is_open_unasked(volume, &it.options)) {
+            let default = NewDefault {
+                subject: subjects::volume(name),
+                key: "clients",
+                change: format!("close volume {name}"),
+                impact: options::LOCKOUT.to_owned(),
+                keep: format!("write `clients: [\"*\"]` in volume {name}, or list its clients there"),
+            };
+            default.announce(cx, found);
+        }
+    }
+}
 
 impl SpecRules for VolumeAccess {
     fn check(&self, spec: &Spec, findings: &mut Findings) {

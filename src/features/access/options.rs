@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::desired::sections::clients::{ANYONE, VolumeClient};
-use crate::desired::{Service, Spec, Volume};
+use crate::desired::{Spec, Volume};
 use crate::features::tls::state::ClusterTls;
 use crate::model::{NodeName, VolumeName, canonical_host};
 use crate::observed::PlanContext;
@@ -26,17 +26,20 @@ const BIND_ANY_PORT: &str = "client.bind-insecure";
 pub(crate) const CLIENTS: &str = "user.bricklayer.clients";
 /// glusterd accepts no empty value, and this one cannot be a host name.
 const NO_CLIENTS: &str = "nodes_only";
+pub(super) const LOCKOUT: &str = "machines that are neither nodes nor in `clients` lose access to the volume";
 
 /// The options for a volume. `there` is `None` if it does not exist yet.
 pub(crate) fn desired(cx: &PlanContext<'_>, name: &VolumeName, there: Option<&VolumeInfo>) -> VolumeOptions {
     let (volume, none) = (&cx.spec.volumes[name], VolumeOptions::new());
     let set = there.map_or(&none, |there| &there.options);
-    let is_new = there.is_none_or(|there| !there.was_started) && !volume.open_by_default;
-    let by_default = || is_new && !set.contains_key(ADDRESSES) && services(cx.spec, name).next().is_some();
+    let is_new = there.is_none_or(|there| !there.was_started);
     let listed = volume.clients.as_ref().map(|clients| clients.iter().map(VolumeClient::as_str).collect());
-    let clients = listed.or_else(|| stored_clients(set)).or_else(|| by_default().then(BTreeSet::new));
-    let Some(clients) = clients else { return none };
+    let closed = || (is_open_unasked(volume, set) && (is_new || cx.intent.takes_new_defaults())).then(BTreeSet::new);
+    let Some(clients) = listed.or_else(closed).or_else(|| stored_clients(set)) else { return none };
     let is_open = clients.contains(ANYONE);
+    if is_open && !set.contains_key(CLIENTS) && !has_list(set) {
+        return none;
+    }
     let mut options = Vec::new();
     if !volume.options.contains_key(ADDRESSES) {
         let list = clients.iter().copied().collect::<Vec<_>>().join(";");
@@ -47,13 +50,26 @@ pub(crate) fn desired(cx: &PlanContext<'_>, name: &VolumeName, there: Option<&Vo
         }
     }
     // Only root can use a port below 1024. A client that has mounted the volume earlier would lose its connections.
-    let is_new_database = is_new && !is_open && !options.is_empty() && has_database(cx.spec, name);
-    if (is_new_database || is_managed(set, BIND_ANY_PORT)) && !volume.options.contains_key(BIND_ANY_PORT) {
+    let is_new_and_closed = is_new && !is_open && !options.is_empty();
+    if (is_new_and_closed || is_managed(set, BIND_ANY_PORT)) && !volume.options.contains_key(BIND_ANY_PORT) {
         let any_port = if is_open || needs_any_port(volume, set) { "on" } else { "off" };
         options.extend([(BIND_ANY_PORT, "off".to_owned()), (ANY_PORT, any_port.to_owned())]);
     }
     options.retain(|(name, _)| !volume.options.contains_key(*name));
     options.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
+}
+
+/// Whether a volume with the options that are `set` admits every machine, although the spec does not ask for that.
+pub(super) fn is_open_unasked(volume: &Volume, set: &VolumeOptions) -> bool {
+    let has_own_list = [ADDRESSES, NAMES].iter().any(|list| volume.options.contains_key(*list));
+    volume.clients.is_none()
+        && !has_own_list
+        && !has_list(set)
+        && stored_clients(set).is_none_or(|it| it.contains(ANYONE))
+}
+
+pub(super) fn has_list(set: &VolumeOptions) -> bool {
+    restricts(set, ADDRESSES) || restricts(set, NAMES)
 }
 
 /// The list of addresses for the nodes of the spec and the clients that the volume has, unless it is `set` already.
@@ -74,7 +90,7 @@ pub(crate) fn lockout(new: &VolumeOptions, set: &VolumeOptions) -> Option<String
         return None;
     }
     let Some(before) = stored_clients(set).filter(|it| is_managed(set, CLIENTS) && !it.contains(ANYONE)) else {
-        return Some("machines that are neither nodes nor in `clients` lose access to the volume".to_owned());
+        return Some(LOCKOUT.to_owned());
     };
     let removed: Vec<&str> = before.difference(&admitted).copied().collect();
     (!removed.is_empty()).then(|| format!("the volume no longer admits {}", removed.join(", ")))
@@ -90,15 +106,6 @@ pub(crate) fn refuses(options: &VolumeOptions, name: &str) -> bool {
     options
         .get(NAMES)
         .is_some_and(|list| !list.contains(['*', '?', '[']) && list.split([',', ' ']).all(|it| it != name))
-}
-
-pub(super) fn services<'a>(spec: &'a Spec, volume: &'a VolumeName) -> impl Iterator<Item = &'a Service> {
-    let all = spec.present_services().map(|(_, service)| service);
-    all.filter(move |service| service.volumes(spec).any(|(used, _)| used == volume))
-}
-
-pub(super) fn has_database(spec: &Spec, volume: &VolumeName) -> bool {
-    services(spec, volume).any(Service::has_database)
 }
 
 pub(crate) fn stored_clients(options: &VolumeOptions) -> Option<BTreeSet<&str>> {

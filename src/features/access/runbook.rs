@@ -10,7 +10,9 @@ pub(super) fn chapter(spec: &Spec) -> Option<Chapter> {
     let option = if spec.has_tls() { NAMES } else { ADDRESSES };
     let mut steps = Vec::new();
     for (name, volume) in spec.present_volumes() {
-        let Some(clients) = &volume.clients else { continue };
+        let Some(clients) = volume.clients.as_ref().filter(|all| !all.iter().any(VolumeClient::is_anyone)) else {
+            continue;
+        };
         let all: Vec<&str> = ["the nodes"].into_iter().chain(clients.iter().map(VolumeClient::as_str)).collect();
         let says = format!(
             "Volume {name} admits only: {}. Show its list, and set it again with one more client.",

@@ -1,6 +1,6 @@
-//! What `status` reports about the access to the volumes of services.
+//! What `status` reports about the access to volumes.
 
-use super::options::{ADDRESSES, ANY_PORT, NAMES, has_database, refuses, restricts, services, stored_clients};
+use super::options::{ADDRESSES, NAMES, has_list, refuses, stored_clients};
 use crate::desired::Volume;
 use crate::desired::sections::clients::{ANYONE, VolumeClient};
 use crate::features::tls::state::ClusterTls;
@@ -12,32 +12,25 @@ use crate::tools::gluster_options::is_on;
 
 const SERVER_TLS: &str = "server.ssl";
 
-/// A notice for each volume that strangers can read, unless the spec asks for that.
+/// A notice for each volume that admits more machines than the spec lists.
 pub(super) fn open_volumes(cx: &PlanContext<'_>) -> Vec<String> {
     let gluster = GlusterState::observed(cx);
     let notice = |(name, volume): (&VolumeName, &Volume)| {
         let set = &gluster.volume(name)?.options;
-        let remedy = match volume.clients {
-            Some(_) => format!("to close it, run {}", cx.suggest(Next::ApplyAllowing(&[Risk::Disruptive]))),
-            None => "to admit only the nodes, add `clients: []` to the volume".to_owned(),
-        };
         let omitted =
             stored_clients(set).filter(|it| volume.clients.is_none() && !it.is_empty() && !it.contains(ANYONE));
         if let Some(clients) = omitted {
-            return Some(format!("volume {name} still admits {}; {remedy}", Vec::from_iter(clients).join(", ")));
+            let clients = Vec::from_iter(clients).join(", ");
+            return Some(format!(
+                "volume {name} still admits {clients}; to admit only the nodes, add `clients: []` to it"
+            ));
         }
-        services(cx.spec, name).next()?;
-        if volume.clients.iter().flatten().any(VolumeClient::is_anyone) {
-            return None;
-        }
-        let has_tls = is_on(set, SERVER_TLS);
-        if !restricts(set, if has_tls && set.contains_key(NAMES) { NAMES } else { ADDRESSES }) {
-            let which = if has_tls { "with a certificate" } else { "that reaches the nodes" };
-            return Some(format!("any machine {which} can read and write volume {name}; {remedy}"));
-        }
-        let accepts_any_port = !has_tls && (!set.contains_key(ANY_PORT) || is_on(set, ANY_PORT));
-        (accepts_any_port && has_database(cx.spec, name)).then(|| {
-            format!("any user of a node can read and write volume {name}; to admit only root, add `tls: true`")
+        let has_own_list = [ADDRESSES, NAMES].iter().any(|list| volume.options.contains_key(*list));
+        let is_asked = has_own_list || volume.clients.iter().flatten().any(VolumeClient::is_anyone);
+        (!is_asked && !has_list(set)).then(|| {
+            let which = if is_on(set, SERVER_TLS) { "with a certificate" } else { "that reaches the nodes" };
+            let allow = cx.suggest(Next::ApplyAllowing(&[Risk::Disruptive]));
+            format!("any machine {which} can read and write volume {name}; to close it, run {allow}")
         })
     };
     cx.spec.present_volumes().filter_map(notice).collect()

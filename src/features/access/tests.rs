@@ -1,6 +1,6 @@
 //! The access to volumes on simulated clusters.
 
-use super::options::{ADDRESSES, ANY_PORT};
+use super::options::{ADDRESSES, ANY_PORT, NAMES};
 use crate::simulation::failover::cluster::{Cluster, assert_shows, replaced, validate};
 use crate::simulation::failover::shapes::PAIR;
 
@@ -14,12 +14,13 @@ fn option(cluster: &Cluster, name: &str) -> String {
 
 #[test]
 fn the_new_volume_of_a_database_admits_only_root_on_the_nodes_and_the_listed_clients() {
-    let mut cluster = PAIR.deployed();
+    let with = |keys| with(keys) + "tls: false\n";
+    let mut cluster = Cluster::deployed(&with("options: {}"));
     assert_eq!([ADDRESSES, ANY_PORT].map(|name| option(&cluster, name)), ["node01m,node02m", "off"]);
     cluster.set_spec(&with("clients: [App01, 10.1.0.0/16]"));
     assert_eq!(cluster.plan().blocked().count(), 0);
     cluster.converge();
-    cluster.set_spec(&PAIR.text());
+    cluster.set_spec(&with("options: {}"));
     cluster.converge();
     assert_eq!(option(&cluster, ADDRESSES), "10.1.0.0/16,app01,node01m,node02m");
     cluster.set_spec(&with("clients: [app01]"));
@@ -27,23 +28,23 @@ fn the_new_volume_of_a_database_admits_only_root_on_the_nodes_and_the_listed_cli
 }
 
 #[test]
-fn an_existing_volume_stays_open_and_status_shows_the_line_to_add() {
-    let mut cluster = Cluster::blank(&PAIR.text());
-    cluster.spec.volumes.values_mut().for_each(|volume| volume.open_by_default = true);
+fn an_open_volume_is_closed_only_when_allowed_and_holds_up_nothing() {
+    let mut cluster = Cluster::deployed(&with("clients: ['*']"));
+    assert!(!cluster.status_text().contains("can read and write"));
+    cluster.set_spec(&with("options: {user.team: sales}"));
+    assert_shows(&cluster.status_text(), &["can read and write volume data", "--allow disruptive"]);
+    assert_shows(&cluster.plan_text(), &["close volume data", "write `clients: [\"*\"]` in volume data"]);
+    assert_eq!(cluster.apply_safe_steps().left.steps.len(), 1);
+    assert_eq!([ADDRESSES, "user.team"].map(|name| option(&cluster, name)), ["unset", "sales"]);
     cluster.converge();
-    cluster.set_spec(&PAIR.text());
-    assert!(cluster.plan().is_empty(), "{}", cluster.plan_text());
-    assert_shows(&cluster.status_text(), &["can read and write volume data", "add `clients: []`"]);
-    cluster.set_spec(&with("clients: []"));
-    assert_shows(&cluster.plan_text(), &["it is disruptive: machines that are neither nodes nor in `clients`"]);
-    cluster.converge();
-    assert_eq!([ADDRESSES, ANY_PORT].map(|name| option(&cluster, name)), ["node01m,node02m", "unset"]);
-    assert_shows(&cluster.status_text(), &["any user of a node can read", "add `tls: true`"]);
+    assert_eq!([ADDRESSES, NAMES].map(|name| option(&cluster, name)), ["node01m,node02m", "node01,node02"]);
+    assert!(!cluster.status_text().contains("can read and write"));
 }
 
 #[test]
-fn a_plain_file_server_stays_open() {
-    assert_eq!(option(&Cluster::deployed(&crate::spec::three_nodes("test")), ADDRESSES), "unset");
+fn a_new_volume_without_a_service_admits_only_root_on_the_nodes() {
+    let cluster = Cluster::deployed(&crate::spec::three_nodes("test"));
+    assert_eq!([NAMES, ANY_PORT].map(|name| option(&cluster, name)), ["node01,node02,node03", "off"]);
 }
 
 #[test]

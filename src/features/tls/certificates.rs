@@ -25,6 +25,10 @@ impl Planner for Certificates {
         if !ClusterTls::has_certificates(cx) {
             return;
         }
+        // These queries then share a round trip with the first ones.
+        for node in tls.unknown.iter().filter(|(_, why)| **why == UnknownReason::NotAsked).map(|(node, _)| node) {
+            program::INSTALLATION.assess(cx, node, &steps::issued(Purpose::Gluster, node), &mut Assessment::default());
+        }
         authorities::warn_of_limits(cx, &tls, found);
         let Some(newest) = authorities::distribute(cx, &tls, found) else { return };
         let signer = choose_signer(cx, &tls, newest, found);

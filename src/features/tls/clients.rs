@@ -3,7 +3,7 @@
 use super::program::{self, ClientFiles};
 use super::state::ClusterTls;
 use crate::features::access::options as access;
-use crate::model::{Next, Observed, VolumeName};
+use crate::model::{Next, Observed, Risk, VolumeName};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 
@@ -13,7 +13,8 @@ use crate::observed::gluster::GlusterState;
 pub(crate) fn issue(cx: &PlanContext<'_>, name: &str) -> Result<ClientFiles, (String, String)> {
     let unknown = |why: String| (why, format!("run {} to see what does not answer", cx.suggest(Next::Status)));
     let no_authority = || {
-        let hint = format!("write `tls: true` in the spec, and run {}", cx.suggest(Next::Apply));
+        let hint =
+            format!("write `tls: true` in the spec, and run {}", cx.suggest(Next::ApplyAllowing(&[Risk::Disruptive])));
         ("no node that answers has a certificate authority".to_owned(), hint)
     };
     let tls = ClusterTls::observed(cx).ok_or_else(no_authority)?;

@@ -7,6 +7,7 @@ mod authorities;
 pub(crate) mod certificates;
 pub(crate) mod clients;
 pub(crate) mod database;
+pub(crate) mod default;
 mod obstacles;
 pub(crate) mod program;
 pub(crate) mod report;

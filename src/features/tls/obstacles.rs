@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use super::default::KEEP;
 use super::program::{self, CheckedAuthority, FOLDER};
+use super::report::NodeTls;
 use super::state::ClusterTls;
 use super::{database, steps};
 use crate::desired::Volume;
@@ -23,18 +25,17 @@ pub(super) fn before_first_change(cx: &PlanContext<'_>) -> Vec<Step> {
     // A cluster that has an authority keeps working with it.
     let first_authority = cx.spec.own_authority().filter(|_| tls.authorities().is_empty());
     let sets_list = |volume: &Volume| [ADDRESSES, NAMES].iter().any(|list| volume.options.contains_key(*list));
-    let blocked = foreign_files(&tls)
+    let blocked = foreign_files(tls.nodes.iter().map(|(name, node)| (name, &**node)))
         .or_else(|| other_authority(&tls))
         .or_else(|| lockout(cx, sets_list))
         .or_else(|| check_authority(cx, &tls, first_authority?).err());
     blocked.map(|it| it.step(&steps::cluster(cx.spec), Verb::Check, "set up TLS")).into_iter().collect()
 }
 
-fn foreign_files(tls: &ClusterTls) -> Option<Blocked> {
-    let (name, node) = tls.nodes.iter().find(|(_, node)| !node.foreign.is_empty())?;
+pub(super) fn foreign_files<'a>(mut nodes: impl Iterator<Item = (&'a NodeName, &'a NodeTls)>) -> Option<Blocked> {
+    let (name, node) = nodes.find(|(_, node)| !node.foreign.is_empty())?;
     let because = format!("{name} has {}, which bricklayer has not installed", node.foreign.join(", "));
-    let hint =
-        "to keep your own setup of TLS, remove `tls` from the spec; otherwise turn it off, and move its files away";
+    let hint = format!("turn your own setup of TLS off, and move its files away; to leave it alone, {KEEP}");
     Some(Blocked::new(Cause::Refused, because, hint))
 }
 

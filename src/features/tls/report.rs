@@ -94,6 +94,10 @@ impl NodeTls {
         self.volumes.values().any(|volume| volume.started)
     }
 
+    pub(super) fn uses_tls(&self) -> bool {
+        self.is_on || self.volumes.values().any(|volume| volume.has_tls == Some(true))
+    }
+
     pub(super) fn read(output: &Output) -> Result<Self, ReadError> {
         succeeded(output, "openssl")?;
         let mut node = Self::default();

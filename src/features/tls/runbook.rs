@@ -8,7 +8,10 @@ use crate::model::{Chapter, NodeName};
 use crate::report::runbook::step;
 
 pub(super) fn chapter(spec: &Spec) -> Option<Chapter> {
-    let origin = spec.tls.as_ref()?.settings()?.authority.as_ref().map_or("bricklayer".to_owned(), ToString::to_string);
+    if !spec.has_tls() {
+        return None;
+    }
+    let origin = spec.own_authority().map_or("bricklayer".to_owned(), ToString::to_string);
     let copy = format!(
         "The authority is from {origin}, and every node has its key. Pack the files, and bring them to the new node. \
          Install the packages there, run `tar -xPf tls.tar`, and delete both archives."

@@ -13,7 +13,7 @@ use crate::model::{NodeName, Observed, UnknownReason};
 use crate::observed::PlanContext;
 
 pub(crate) struct ClusterTls {
-    /// Whether GlusterFS should use TLS. If the spec omits `tls`, it stays as it is.
+    /// Whether GlusterFS should use TLS. If neither `tls` nor its default applies, it stays as it is.
     pub(super) is_wanted: bool,
     pub(super) nodes: BTreeMap<NodeName, Arc<NodeTls>>,
     pub(crate) unknown: BTreeMap<NodeName, UnknownReason>,
@@ -50,8 +50,7 @@ impl ClusterTls {
                 Observed::Unknown(why) => _ = unknown.insert(name, why),
             }
         }
-        let uses_tls = |node: &Arc<NodeTls>| node.is_on || node.volumes.values().any(|it| it.has_tls == Some(true));
-        let is_wanted = if cx.spec.tls.is_some() { cx.spec.has_tls() } else { nodes.values().any(uses_tls) };
+        let is_wanted = cx.spec.has_tls() || (cx.spec.tls.is_none() && nodes.values().any(|node| node.uses_tls()));
         let mut volumes: BTreeMap<String, (StoredVolume, NodeName)> = BTreeMap::new();
         for (holder, node) in &nodes {
             // Without certificates, no volume can keep TLS, whether the spec has it or not.

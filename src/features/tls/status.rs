@@ -1,9 +1,9 @@
 //! The certificates in `status`, and what would make the next connection fail.
 
-use super::database;
 use super::program::{self, on_or_off};
 use super::report::{NodeTls, Purpose};
 use super::state::{ClusterTls, days_until};
+use super::{database, default};
 use crate::model::{CertificateStatus, Next, NodeName, Risk, Status};
 use crate::observed::PlanContext;
 use crate::observed::failover::takeover::{Gaps, Takeover};
@@ -11,6 +11,7 @@ use crate::observed::failover::takeover::{Gaps, Takeover};
 const NOTICE_DAYS: i64 = 90;
 
 pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
+    status.notices.extend(default::notice(cx));
     let Some(tls) = ClusterTls::observed(cx) else { return };
     let (apply, disruptive) = (cx.suggest(Next::Apply), cx.suggest(Next::ApplyAllowing(&[Risk::Disruptive])));
     status.certificates = certificates(cx, &tls);

@@ -7,7 +7,7 @@
 use super::program::{self, FOLDER, SWITCH_FILE, on_or_off};
 use super::report::{NodeTls, Purpose};
 use super::state::ClusterTls;
-use super::{obstacles, steps};
+use super::{default, obstacles, steps};
 use crate::desired::{MountState, conditions, database};
 use crate::model::{
     AbsPath, Condition, Difference, Hazard, NodeName, Place, Risk, Step, SubjectKind, SubjectState, Verb, Work,
@@ -19,6 +19,11 @@ use crate::tools::{gluster, mount, node, systemd};
 
 /// Runs after all planners, because none of their steps may run during a switch.
 pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
+    switch(cx, found);
+    default::announce(cx, found);
+}
+
+fn switch(cx: &PlanContext<'_>, found: &mut Assessment) {
     let Some(tls) = ClusterTls::observed(cx) else { return };
     let subject = steps::cluster(cx.spec);
     let switched = subject.is(SubjectState::Complete);

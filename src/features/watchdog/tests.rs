@@ -7,7 +7,7 @@ use crate::simulation::{cluster_gen, node};
 use crate::transport::simulated::Simulated;
 
 const THREE_NODES: &str = "nodes: {node01: {id: 1}, node02: {id: 2}, node03: {id: 3}}";
-const WITH_VOTE: &str = "nodes: {node01: {id: 1}, node02: {id: 2}}\nquorumDevice: {host: qd1}";
+const WITH_VOTE: &str = "nodes: {node01: {id: 1}, node02: {id: 2}}\nquorumDevice: {host: qd1, tls: off}";
 const CONTROLLERS: &str = "fenceDevices: {bmc: {agent: fence_ipmilan, options: {username: fence}, perNode: \
                            {node01: {ip: 10.9.0.1}, node02: {ip: 10.9.0.2}, node03: {ip: 10.9.0.3}}}}";
 const SERVICE: &str = "\

@@ -142,6 +142,7 @@ pub(super) fn import(
     import.fencing();
     import.services();
     import.fstab(&observed.mounts);
+    import.keep_access();
     import.keep_valid()?;
     import.dependencies()?;
     let mut omitted = observed.omitted;

@@ -6,8 +6,10 @@ use roxmltree::Node as XmlNode;
 
 use super::machines::ListedBrick;
 use super::{SpecBuilder, text};
+use crate::desired::sections::clients::VolumeClient;
 use crate::desired::timing::{PING_TIMEOUT, TCP_TIMEOUT};
-use crate::desired::{Brick, Mount, Volume, VolumeState};
+use crate::desired::{Brick, Mount, TlsSpec, Volume, VolumeState};
+use crate::features::access::options::{ADDRESSES, NAMES};
 use crate::import::ImportError;
 use crate::import::names::free_name;
 use crate::import::source::SourceFile;
@@ -52,6 +54,18 @@ impl SpecBuilder<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Writes the lines without which the defaults would encrypt and close the volumes.
+    pub(super) fn keep_access(&mut self) {
+        if self.spec.leaves_tls_to_default() {
+            self.spec.tls = Some(TlsSpec::Off);
+        }
+        for volume in self.spec.volumes.values_mut() {
+            if [ADDRESSES, NAMES].iter().all(|list| !volume.options.contains_key(*list)) {
+                volume.clients = Some(vec![VolumeClient::anyone()]);
+            }
+        }
     }
 
     /// Moves the options of the whole pool out of `volume`, and removes those that a spec cannot or need not contain.

@@ -27,8 +27,8 @@ pub(super) fn obstacles(cx: &PlanContext<'_>) -> Vec<Step> {
     }
     let step = |(node, files): (&NodeName, BTreeSet<String>)| {
         let because = format!("the spec turns on TLS, but {node} lacks {}", Vec::from_iter(files).join(", "));
-        let hint = "replace `client.ssl` and `server.ssl` with `tls: true` at the top of the spec, which creates the \
-                    certificates; or install your own on each node";
+        let hint = "remove `client.ssl` and `server.ssl`, so that bricklayer creates the certificates; or install your \
+                    own on each node";
         obstacle(node, "certificates", because, hint.to_owned())
     };
     missing.into_iter().filter(|(_, files)| !files.is_empty()).map(step).collect()

@@ -160,13 +160,22 @@ impl Cluster {
         self.reconcile(None, Duration::from_secs(600), Schedule::none())
     }
 
+    /// Like `apply` without `--allow`.
+    pub fn apply_safe_steps(&self) -> Report {
+        self.reconcile_with(&Allow::default(), None, Duration::from_secs(600), Schedule::none())
+    }
+
     pub fn request(&self, request: Request) -> Report {
         self.reconcile(Some(request), Duration::from_secs(600), Schedule::none())
     }
 
-    /// The cluster follows the clock only during a run, so that real time cannot change the result of a seed.
     pub fn reconcile(&self, request: Option<Request>, limit: Duration, faults: Schedule) -> Report {
-        let (spec, allow, world) = (&self.spec, &Allow::all(), self.sim.world().clone());
+        self.reconcile_with(&Allow::all(), request, limit, faults)
+    }
+
+    /// The cluster follows the clock only during a run, so that real time cannot change the result of a seed.
+    fn reconcile_with(&self, allow: &Allow, request: Option<Request>, limit: Duration, faults: Schedule) -> Report {
+        let (spec, world) = (&self.spec, self.sim.world().clone());
         let options = ApplyOptions { spec, allow, owner: "first", limit, request, approval: None };
         with_paused_clock(async {
             let sim = Simulated::new(world).follow_time().taking_time().with_faults(faults);

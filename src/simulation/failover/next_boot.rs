@@ -57,7 +57,7 @@ fn an_address_that_is_only_in_the_file_of_corosync_is_reported_and_corrected() {
 
 #[test]
 fn ssl_without_a_certificate_is_refused_and_the_database_still_fails_over() {
-    let mut cluster = PAIR.deployed();
+    let mut cluster = Cluster::deployed(&(PAIR.text() + "tls: false\n"));
     cluster.edit("dataDir: /data/pgsql", "dataDir: /data/pgsql, settings: {ssl: 'on'}");
     let report = cluster.apply();
     assert_eq!(report.verdict, Verdict::Blocked);
@@ -67,7 +67,7 @@ fn ssl_without_a_certificate_is_refused_and_the_database_still_fails_over() {
 
 #[test]
 fn a_relocation_ends_as_soon_as_the_start_fails_and_shows_the_message_of_postgresql() {
-    let cluster = PAIR.deployed();
+    let cluster = Cluster::deployed(&(PAIR.text() + "tls: false\n"));
     let path = crate::features::postgresql::lookups::settings_file(&node("db"));
     let settings = cluster.file("node02", &path).unwrap();
     let write = |text: String| cluster.change_node("node02", |node| node.files.get_mut(&path).unwrap().text = text);

@@ -202,6 +202,11 @@ fn mounts_devices_backups_and_host_names_go_and_other_volumes_keep_running() {
     cluster.run("node01", "gluster --mode=script volume create other m1:/mnt/other force");
     cluster.run("node01", "gluster --mode=script volume start other");
     cluster.set_spec(&removed(&text));
+    cluster.assert_refused(&["volume other is not in the spec, and needs the certificates", "`tls: false` first"]);
+    let text = text + "tls: false\n";
+    cluster.set_spec(&text);
+    cluster.converge();
+    cluster.set_spec(&removed(&text));
     cluster.converge();
     assert_shows(&cluster.plan_text(), &["glusterd keeps running, because volume other is not in the spec"]);
     assert!(cluster.change_node("node01", |node| node.serves() && node.processes().count() == 1));

@@ -27,6 +27,10 @@ fn encrypted() -> Cluster {
     Cluster::deployed(&with_tls(PAIR, "true"))
 }
 
+fn clear(shape: Shape) -> Cluster {
+    Cluster::deployed(&with_tls(shape, "false"))
+}
+
 #[track_caller]
 fn assert_works(cluster: &Cluster, with_tls: bool) {
     cluster.pass(60);
@@ -76,7 +80,7 @@ fn interruptions(cluster: &Cluster, request: Option<&Request>) -> Vec<Cluster> {
 
 #[test]
 fn a_new_cluster_gets_tls_with_the_steps_that_its_plan_shows_and_without_a_risk() {
-    for text in [with_tls(PAIR, "true"), crate::spec::three_nodes("test")] {
+    for text in [PAIR.text(), crate::spec::three_nodes("test")] {
         let cluster = Cluster::blank(&text);
         let plan = cluster.plan();
         assert_eq!(plan.blocked().count(), 0, "{}", cluster.plan_text());
@@ -91,7 +95,7 @@ fn a_new_cluster_gets_tls_with_the_steps_that_its_plan_shows_and_without_a_risk(
 #[ignore = "takes a minute"]
 fn a_running_cluster_turns_tls_on_and_off_with_one_pause_each() {
     for shape in SHAPES {
-        let mut cluster = shape.deployed();
+        let mut cluster = clear(shape);
         for (value, word) in [(true, "on"), (false, "off")] {
             cluster.set_spec(&with_tls(shape, &value.to_string()));
             assert_shows(&cluster.plan_text(), &[&format!("turn {word} TLS"), "all services and mounts pause"]);
@@ -101,6 +105,35 @@ fn a_running_cluster_turns_tls_on_and_off_with_one_pause_each() {
             assert_works(&cluster, value);
         }
     }
+}
+
+#[test]
+fn a_cluster_without_tls_gets_the_default_only_when_allowed_and_takes_other_changes_meanwhile() {
+    let mut cluster = clear(PAIR);
+    let before = processes(&cluster);
+    cluster.set_spec(&replaced(&PAIR.text(), "replica: 2", "replica: 2, options: {user.team: sales}"));
+    let report = cluster.apply_safe_steps();
+    assert_eq!(report.left.steps.len(), 1, "{}", report_text(&report));
+    assert_shows(&report_text(&report), &["turn on TLS", "--allow disruptive", "write `tls: false`"]);
+    assert_eq!(cluster.sim.world().volume("data").unwrap().option("user.team"), Some("sales"));
+    assert_eq!(processes(&cluster), before);
+    assert_eq!(cluster.status().health, Health::Healthy);
+    assert_shows(&cluster.status_text(), &["GlusterFS does not use TLS yet"]);
+
+    let service = cluster.spec.services.keys().next().unwrap().clone();
+    assert_eq!(cluster.request(Request::Restart(service)).verdict, Verdict::UpToDate);
+    assert_eq!(cluster.file("node01", OWN), None, "a request takes no new default");
+
+    cluster.converge();
+    assert_works(&cluster, true);
+}
+
+#[test]
+fn a_list_of_networks_keeps_a_cluster_without_tls() {
+    let text = replaced(&PAIR.text(), "replica: 2", "replica: 2, clients: [10.1.0.0/16]");
+    let mut cluster = Cluster::deployed(&format!("{text}tls: false\n"));
+    cluster.set_spec(&text);
+    cluster.assert_refused(&["not the network 10.1.0.0/16", "write `tls: false`"]);
 }
 
 #[test]
@@ -114,7 +147,7 @@ fn a_file_server_mounts_its_volume_again() {
 #[test]
 #[ignore = "takes a minute"]
 fn an_interrupted_switch_can_go_on_or_back_also_after_a_power_cut() {
-    let mut cluster = PAIR.deployed();
+    let mut cluster = clear(PAIR);
     cluster.set_spec(&with_tls(PAIR, "true"));
     for interrupted in interruptions(&cluster, None) {
         for (value, loses_power) in [(true, false), (false, false), (true, true)] {
@@ -132,7 +165,7 @@ fn an_interrupted_switch_can_go_on_or_back_also_after_a_power_cut() {
 
 #[test]
 fn a_switch_does_not_begin_without_all_nodes() {
-    let mut cluster = PAIR.deployed();
+    let mut cluster = clear(PAIR);
     cluster.set_spec(&with_tls(PAIR, "true"));
     cluster.sim.world().pull_plug(&node("node02"));
     cluster.pass(120);
@@ -233,7 +266,7 @@ fn the_certificate_of_a_database_keeps_its_address_until_that_may_change() {
 
 #[test]
 fn a_switch_and_a_restart_of_the_service_work_in_one_run() {
-    let mut cluster = PAIR.deployed();
+    let mut cluster = clear(PAIR);
     cluster.set_spec(&replaced(&with_tls(PAIR, "true"), "192.168.7.99", "192.168.7.98"));
     cluster.converge();
     assert_works(&cluster, true);

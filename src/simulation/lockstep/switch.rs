@@ -132,7 +132,7 @@ fn a_volume_that_was_in_use_before_its_service_switches_only_if_the_spec_asks_fo
     let spec = spec_with(&[]);
     let sim = simulate(cluster_gen::blank([&spec]));
     let rest = FILE[FILE.find("    profile:").unwrap()..].replace(SECRET, "");
-    let only_volume = [(between("\ncorosync:", "\nvolumes:"), ""), (&rest, "")];
+    let only_volume = [(between("\ncorosync:", "\nvolumes:"), ""), (&rest, "    clients: ['*']\n")];
     fulfil(&sim, &spec_with(&only_volume), None);
     for _ in 0..2 {
         fulfil(&sim, &spec, None);

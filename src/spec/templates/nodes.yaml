@@ -1,7 +1,6 @@
 apiVersion: bricklayer/v1
 cluster: my-cluster
 transport: simulated # for real servers: {ssh: {user: root}}
-tls: true
 controls: {password: {file: ./status.password}}
 nodes:
   node01: {id: 1, addresses: {management: 192.168.8.11}, disk: /data1} # its address and data disk

@@ -361,7 +361,7 @@ fn volume_options_only_accept_values_that_glusterd_accepts() {
         "auth.allow: -x",
         "auth.allow: \"a\\nb\"",
     ] {
-        assert_findings(&options(&format!("      {bad}\n")), &["13:7 option-value"]);
+        assert_findings(&options(&format!("      {bad}\ntls: false\n")), &["13:7 option-value"]);
     }
     assert_findings(&options("      auth.allow:\n"), &["13:7 wrong-type"]);
     assert_findings(

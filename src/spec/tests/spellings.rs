@@ -16,6 +16,7 @@ volumes:
 mounts:
   data: {volume: data, path: /data, nodes: [n1, n2]}
   more: {volume: data, path: /more, nodes: [n1, n2]}
+tls: false
 failoverDomains:
 ";
 
@@ -56,7 +57,7 @@ fn empty_documents_are_ignored() {
         assert_same([before, CLEAN, after].concat());
     }
     assert_findings("---\n---\n", &["1:1 empty"]);
-    assert_findings(&format!("{CLEAN}---\n---\na: b\n"), &["15:1 second-document"]);
+    assert_findings(&format!("{CLEAN}---\n---\na: b\n"), &["16:1 second-document"]);
 }
 
 #[test]

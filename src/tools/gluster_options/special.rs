@@ -19,6 +19,8 @@ pub const MULTIPLEX: &str = "cluster.brick-multiplex";
 pub const OP_VERSION: &str = "cluster.op-version";
 /// The options that turn on TLS between clients and bricks.
 pub const TLS: [&str; 2] = ["client.ssl", "server.ssl"];
+/// The options that name the files for TLS.
+pub const TLS_FILES: [&str; 3] = ["ssl.own-cert", "ssl.private-key", "ssl.ca-list"];
 
 /// Whether an option needs a command of its own, or one that runs after other options are set.
 #[must_use]

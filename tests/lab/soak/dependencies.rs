@@ -150,7 +150,7 @@ fn a_service_never_runs_without_the_mount_that_it_needs() {
     cluster.run("backup run nightly").exits(0);
     cluster.restore("latest").exits(0);
     assert_ne!(operations(lab, SERVICE), before);
-    for (from, to) in [("log-level=WARNING", "log-level=INFO"), ("\nservices:", "\ntls: true\nservices:")] {
+    for (from, to) in [("log-level=WARNING", "log-level=INFO"), ("\nservices:", "\ntls: false\nservices:")] {
         cluster.edit(from, to);
         cluster.run("apply --yes --allow disruptive").exits(0);
     }

@@ -140,7 +140,6 @@ fn fill(cluster: &BackedUp, node: &str, mount: &str) {
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn faults_of_disks_backups_replicas_and_certificates_get_past_a_node_without_access_to_the_servers() {
     let cluster = BackedUp::boot(Release::Bookworm, "ssh");
-    edit(&cluster, "\nnodes:", "\ntls: true\nnodes:");
     let (lab, mut inbox) = (&cluster.lab, deploy(&cluster));
     let firewall =
         "nft 'table ip out { chain out { type filter hook output priority 0; tcp dport { PORTS } reject; }; }'";
@@ -210,7 +209,7 @@ fn three_nodes_without_lockstep_report_a_dead_brick_once_and_a_stopped_cluster_n
     let spec = lab.spec_from(
         "postgres-ha-tuned.yaml",
         &[
-            ("\nnodes:", &format!("\n{}tls: true\nnodes:{third}", inbox.section)),
+            ("\nnodes:", &format!("\n{}nodes:{third}", inbox.section)),
             ("replica: 2", "replica: 3\n    arbiter: 1"),
             ("/brick]", "/brick, node03:/glvol00/brick]"),
             ("plugs: {", "plugs: {node03: RHCSvm03-gluster, "),

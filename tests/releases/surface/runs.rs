@@ -82,7 +82,7 @@ impl Recorder<'_> {
     fn watch_failover(&mut self) {
         let file = self.state.join("changes");
         let hook = format!("cat >> '{}'", file.display());
-        let args = ["--listen", "127.0.0.1:0", "--on-change", &hook, "--log-format", "json"];
+        let args = ["--listen", "127.0.0.1:0", "--no-token", "--on-change", &hook, "--log-format", "json"];
         let (_watch, address) = start_listening(self.state, &args);
         wait_for("200 OK", || get(&address, "/readyz", ""));
         self.add_routes(&address);

@@ -3,7 +3,6 @@
 apiVersion: bricklayer/v1
 cluster: my-cluster
 transport: simulated # for real servers: {ssh: {user: root}}
-tls: true
 
 nodes:
   node01: {id: 1, addresses: {management: 192.168.8.11}} # the addresses of your servers

@@ -75,6 +75,7 @@ const REDHAT: &[Package] = &[
     ("glusterfs-fuse", "10.3-1.el9s", &["glusterfs"]),
     ("glusterfs-server", "10.3-1.el9s", &["glusterfs-cli", "glusterfs-fuse", "attr"]),
     ("e2fsprogs", "1.46.5-5.el9", &[]),
+    ("openssl", "1:3.0.7-27.el9", &[]),
     ("rsync", "3.2.5-3.el9", &[]),
     ("xfsprogs", "6.3.0-1.el9", &[]),
     ("corosync", "3.1.8-2.el9", &[]),

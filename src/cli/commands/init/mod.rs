@@ -170,7 +170,7 @@ fn replace(path: &Path, text: &str) -> io::Result<()> {
 }
 
 /// 100 bits, without characters that look alike.
-fn random_password() -> String {
+pub(super) fn random_password() -> String {
     let mut bytes = [0; 20];
     getrandom::fill(&mut bytes).expect("up to 256 bytes never fail (getrandom(2))");
     let letters = bytes.iter().map(|byte| char::from(b"abcdefghijkmnpqrstuvwxyz23456789"[usize::from(byte % 32)]));

@@ -1,10 +1,10 @@
 //! `watch`: keeps clusters up to date. The loop is in `src/watch`; this file runs it with the clusters of real specs.
 
+mod listen;
 mod node;
 
-use std::net::SocketAddr;
 use std::num::NonZeroUsize;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use clap::Args;
@@ -13,13 +13,12 @@ use jiff::Timestamp;
 use super::apply::{AllowedRisk, allow};
 use crate::cli::change::{ChangeArgs, time_limit};
 use crate::cli::cluster::session::{OpenCluster, random};
+use crate::cli::cluster::state_folder;
 use crate::cli::options::parse_duration;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt};
 use crate::input::STANDARD_INPUT;
-use crate::model::SecretRef;
 use crate::run::cluster::Cluster;
-use crate::transport::read_secret;
-use crate::watch::{self, Requests, SystemTriggers, WatchSettings};
+use crate::watch::{self, SystemTriggers, WatchSettings};
 
 /// Keep clusters up to date: check them regularly, and correct what differs from the specs
 ///
@@ -55,18 +54,8 @@ pub struct WatchArgs {
     /// Also run steps with these risks, separated by commas
     #[arg(long, value_name = "RISKS", value_delimiter = ',')]
     allow: Vec<AllowedRisk>,
-    /// Serve a status page, metrics and health checks over HTTP at this address
-    ///
-    /// `/` shows the state of all clusters in a browser, and `/metrics` to Prometheus. `/healthz` succeeds while
-    /// `watch` works, and `/readyz` once it has checked every cluster. No request runs a command on a node.
-    #[arg(long, value_name = "ADDRESS:PORT")]
-    listen: Option<SocketAddr>,
-    /// Serve the status page and metrics only to clients that send the token in this file
-    ///
-    /// They can send it as a bearer token or as a password. Required if other machines can reach the address of
-    /// `--listen`. Only the owner may have access to the file.
-    #[arg(long, value_name = "FILE", requires = "listen")]
-    token_file: Option<PathBuf>,
+    #[command(flatten)]
+    server: listen::ListenArgs,
     /// Run this shell command for each change of a cluster's health, of a node's reachability, and of a service's state
     ///
     /// The command gets the change as JSON on its standard input, and is killed after 30 s. See `docs/metrics.md`.
@@ -106,7 +95,7 @@ pub async fn run(args: &WatchArgs, global: &GlobalOptions) -> Result<Exit, CliEr
         parallel: args.parallel,
         seed: random(),
         now: Timestamp::now,
-        reads_history: args.listen.is_some(),
+        reads_history: args.server.listen.is_some(),
         on_change: args.on_change.clone(),
         on_incident: args.on_incident.clone(),
         on_node: None,
@@ -116,35 +105,14 @@ pub async fn run(args: &WatchArgs, global: &GlobalOptions) -> Result<Exit, CliEr
     }
     let mut triggers = SystemTriggers::of(&args.options.path)
         .map_err(|error| CliError::new(format!("cannot listen for signals: {error}")))?;
-    let mut requests = match args.listen {
-        Some(address) => listen(address, args.token_file.as_deref()).await?,
-        None => Requests::none(),
-    };
-    let state_dir = global.state_dir.as_deref();
+    let (state_dir, path) = (global.state_dir.as_deref(), &args.options.path);
+    let any_spec = if path.is_dir() { path.join("bricklayer.yaml") } else { path.to_path_buf() };
+    let mut requests = args.server.requests(&state_folder::root(state_dir, &any_spec)).await?;
     let open = |file: &Path, spec| -> Result<Box<dyn Cluster>, String> {
         Ok(Box::new(OpenCluster::for_watch(spec, file, state_dir, false).map_err(|error| error.to_string())?))
     };
     watch::run(&args.options.path, &settings, &open, &mut triggers, &mut requests, interrupt.stop()).await?;
     Ok(Exit::Success)
-}
-
-/// Accepts HTTP requests at `address`.
-async fn listen(address: SocketAddr, token_file: Option<&Path>) -> Result<Requests, CliError> {
-    if token_file.is_none() && !address.ip().to_canonical().is_loopback() {
-        let message = format!("other machines can reach {address}, so `--listen` needs a token");
-        return Err(CliError::new(message).hint("add `--token-file FILE`, or listen at 127.0.0.1"));
-    }
-    let read = |file: &Path| read_secret(&SecretRef::File(file.to_owned()), Path::new(""));
-    let token =
-        token_file.map(read).transpose().map_err(|error| CliError::new(format!("cannot use the token: {error}")))?;
-    let (requests, address) = Requests::listen(address, token.as_deref().map(str::trim), None)
-        .await
-        .map_err(|error| CliError::new(format!("cannot listen at {address}: {error}")))?;
-    tracing::info!(
-        target: "bricklayer::watch", what = "listens",
-        "the status page is at http://{address}/ and the metrics are at /metrics"
-    );
-    Ok(requests)
 }
 
 #[cfg(test)]

@@ -48,7 +48,7 @@ fn check_match(has_tls: bool, rule: &HbaRule, earlier: &[(&str, HbaRule)], path:
         Some((line, _)) => (format!("this line never matches, because `{line}` comes first"), "move it up"),
         None if rule.kind == "hostssl" && !has_tls => (
             "this line matches only if `ssl` is on".to_owned(),
-            "add `tls: true` at the top of the spec, or write `host`",
+            "write `tls: true` at the top of the spec, or write `host`",
         ),
         None => return,
     };

@@ -177,7 +177,7 @@ fn report_missing_sections(spec: &Spec, findings: &mut Findings) {
     missing("corosync", starts_after_heal, "cman starts at boot, and does not wait until the bricks are healed");
     let message = "rgmanager always waits until a lost node was fenced; confirm that with `fence_ack_manual`";
     missing("fencing", spec.fencing.is_some(), message);
-    missing("tls", spec.has_tls(), "cluster.conf has no certificates, and does not turn on TLS");
+    missing("tls", spec.tls.is_some() && spec.has_tls(), "cluster.conf has no certificates, and does not turn on TLS");
     missing(
         "poolOptions",
         !spec.pool_options.is_empty(),

@@ -361,7 +361,7 @@ fn settings_that_a_reload_cannot_change_restart_one_member_after_the_other() {
 
 #[test]
 fn two_node_stays_while_a_member_is_missing_and_the_missing_one_may_come_back() {
-    let more = format!("{FILE}quorumDevice: {{host: qd1, algorithm: ffsplit}}\n");
+    let more = format!("{FILE}quorumDevice: {{host: qd1, algorithm: ffsplit, tls: off}}\n");
     let plan = TestCluster::running(FILE).with_spec(&more).plan_with(&allowed());
     assert!(plan.runs().contains(&format!("{RELOAD}*")), "{:?}", plan.runs());
     let alone = |node: &mut FakeNode| node.runs = Some((conf(FILE), vec![1]));

@@ -71,7 +71,7 @@ fn a_service_runs_only_where_its_mount_is() {
 
 #[test]
 fn a_service_is_stopped_while_its_mount_is_replaced() {
-    for (from, to) in [("volumes:", "tls: true\nvolumes:"), ("path: /srv/data", "path: /srv/data, options: [acl]")] {
+    for (from, to) in [("volumes:", "tls: false\nvolumes:"), ("path: /srv/data", "path: /srv/data, options: [acl]")] {
         let mut cluster = with_shared_mount("needsMounts: [data]");
         let unaffected = cluster.started("db-ip");
         cluster.edit(from, to);

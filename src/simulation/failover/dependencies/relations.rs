@@ -50,7 +50,7 @@ fn a_dependent_restarts_after_each_interruption_of_its_database() {
         }
         assert!(is_later(&cluster));
     }
-    cluster.edit("services:", "tls: true\nservices:");
+    cluster.edit("services:", "tls: false\nservices:");
     cluster.converge();
     assert!(is_later(&cluster));
 }

@@ -49,7 +49,7 @@ fn there_is_no_fence_delay_with_a_third_vote() {
         .spec
         .unwrap();
     assert_eq!(timing::priority_fencing_delay(&three, &FenceTimes::new()), None);
-    let device = postgres_ha_with(&[WITHOUT_LOCKSTEP]) + "quorumDevice: {host: qd1}\n";
+    let device = postgres_ha_with(&[WITHOUT_LOCKSTEP]) + "quorumDevice: {host: qd1, tls: off}\n";
     let device = from_bytes("test.yaml", device.into_bytes()).spec.unwrap();
     assert_eq!(timing::priority_fencing_delay(&device, &FenceTimes::new()), None);
     assert_eq!(derived(&device, &FenceTimes::new()), Some(41));

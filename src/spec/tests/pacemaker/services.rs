@@ -327,19 +327,21 @@ fn a_value_that_postgresql_refuses_is_an_error_with_the_right_spelling() {
 #[test]
 fn an_access_rule_that_never_matches_gets_a_warning() {
     let access = |lines: &[&str]| format!("access: [{}]", lines.join(", "));
-    for lines in [
-        &["local app app scram-sha-256"][..],
-        &["hostssl all all 10.0.0.0/8 md5"],
-        &["host all all 10.0.0.0/8 md5", "host app all 10.1.0.0/16 reject"],
-    ] {
+    for lines in
+        [&["local app app scram-sha-256"][..], &["host all all 10.0.0.0/8 md5", "host app all 10.1.0.0/16 reject"]]
+    {
         assert_findings_after(ACCESS, &access(lines), &[&format!("unmatched-access @ {}", lines[lines.len() - 1])]);
         assert!(!is_rejected(ACCESS, &access(lines)));
     }
     for lines in [
         &["local all postgres peer"][..],
         &["local replication backup md5"],
+        &["hostssl all all 10.0.0.0/8 md5"],
         &["host all all 10.1.0.0/16 reject", "host all all 10.0.0.0/8 md5"],
     ] {
         assert_findings_after(ACCESS, &access(lines), &[]);
     }
+    let without_tls = postgres_ha_with(&[(ACCESS, &access(&["hostssl all all 10.0.0.0/8 md5"]))]) + "tls: false\n";
+    let findings = crate::spec::from_bytes("t", without_tls.into()).findings;
+    assert!(findings.iter().any(|it| it.finding.code == "unmatched-access"));
 }

@@ -76,7 +76,7 @@ fn rotate_all_keys(cluster: &BackedUp, first: &str) {
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn strangers_stay_outside_and_no_change_of_tls_or_of_a_key_loses_a_row() {
     let lab = Lab::up(&NODES);
-    let spec = lab.spec_from("lockstep.yaml", &[]);
+    let spec = write_spec(&lab, "false", "");
     let cluster = BackedUp { lab, spec, repository: String::new() };
     let lab = &cluster.lab;
     cluster.run("apply --yes").exits(0);
