@@ -234,6 +234,12 @@ pub(crate) fn was_served(gluster: &GlusterState, name: &VolumeName, volume: &Vol
     there.started || dirs.into_iter().any(|dir| dir.is_none_or(|dir| dir.pending.is_some()))
 }
 
+/// Whether no glusterd runs yet, and no brick belongs to a volume. That also holds while no disk is mounted.
+pub(crate) fn looks_unused(gluster: &GlusterState, volume: &Volume) -> bool {
+    let mut dirs = volume.bricks.iter().map(|brick| gluster.brick_dir(&brick.node, brick.path.as_str()));
+    matches!(gluster.volumes, Observed::Pending(_)) && dirs.all(|dir| dir.is_some_and(|dir| dir.volume_id.is_none()))
+}
+
 /// Whether the volume is in use, and bricklayer has never set an option of it.
 pub(crate) fn is_new_to_bricklayer(gluster: &GlusterState, name: &VolumeName, volume: &Volume) -> bool {
     gluster.volume(name).is_some_and(|there| !there.options.contains_key(gluster::OWNED_OPTIONS))

@@ -3,7 +3,7 @@
 //! A plan refuses to set up anything with such an error. A cluster that has it already is degraded, and can be operated.
 
 use super::PlanContext;
-use super::gluster::GlusterState;
+use super::gluster::{GlusterState, looks_unused};
 use super::pacemaker::{PacemakerState, is_new_cluster};
 use super::roles::LockstepState;
 use crate::desired::roles::Lockstep;
@@ -57,10 +57,7 @@ fn volume_exists(cx: &PlanContext<'_>, name: &VolumeName) -> Option<bool> {
     if gluster.volumes.known().is_some() {
         return Some(gluster.volume(name).is_some());
     }
-    let mut dirs = cx.spec.volumes[name].bricks.iter().map(|it| gluster.brick_dir(&it.node, it.path.as_str()));
-    let is_unused = dirs.all(|dir| dir.is_some_and(|dir| dir.volume_id.is_none()));
-    // Bricks also look unused while their disks are not mounted.
-    (is_unused && matches!(gluster.volumes, Observed::Pending(_)) && is_new_cluster(cx)).then_some(false)
+    (looks_unused(&gluster, &cx.spec.volumes[name]) && is_new_cluster(cx)).then_some(false)
 }
 
 /// Whether a volume that runs in lockstep would be mounted without it.

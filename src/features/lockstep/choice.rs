@@ -17,7 +17,7 @@ use crate::features::rgmanager::state::Rgmanager;
 use crate::model::{Next, NodeName, Observed, UnknownReason, VolumeName};
 use crate::observed::PlanContext;
 use crate::observed::gates::takes_services;
-use crate::observed::gluster::{GlusterState, is_new_to_bricklayer, was_served};
+use crate::observed::gluster::{GlusterState, is_new_to_bricklayer, looks_unused, was_served};
 use crate::observed::omitted::existing_volumes;
 use crate::observed::pacemaker::PacemakerState;
 use crate::tools::gluster;
@@ -136,7 +136,8 @@ pub(crate) fn unsupported_node(cx: &PlanContext<'_>, volume: &Volume) -> Option<
 /// What a volume that has data waits for.
 fn delay(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -> Option<String> {
     let gluster = GlusterState::observed(cx);
-    let is_new = gluster.volumes.known().is_some() && !was_served(&gluster, name, volume);
+    let is_new =
+        (gluster.volumes.known().is_some() && !was_served(&gluster, name, volume)) || looks_unused(&gluster, volume);
     let agent = MountAgent::observed(cx, name);
     if agent == MountAgent::Missing || (agent == MountAgent::Unknown && is_new) {
         return None;

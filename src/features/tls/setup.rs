@@ -7,10 +7,9 @@ use super::steps;
 use crate::desired::{conditions, packages, subjects};
 use crate::model::{NodeName, Place, Subject, SubjectKind, SubjectState, Verb};
 use crate::observed::PlanContext;
-use crate::observed::pacemaker::is_new_cluster;
 use crate::observed::pool::TrustedPool;
 use crate::plan::planner::Assessment;
-use crate::tools::{gluster, pacemaker};
+use crate::tools::gluster;
 
 pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     let Some(tls) = ClusterTls::observed(cx).filter(|_| packages::needs_gluster(cx.spec)) else { return };
@@ -56,9 +55,5 @@ fn node(cx: &PlanContext<'_>, tls: &ClusterTls, name: &NodeName, found: &mut Ass
     found.delay(&ready, |step| {
         step.provides.contains(&running) || step.subject == subjects::peer(name) || (is_new_pool && step.changes_pool())
     });
-    // Until glusterd runs, only a Pacemaker that has never run shows that the volumes are new.
-    if is_new_pool && cx.spec.has_manager() && is_new_cluster(cx) {
-        found.delay(&ready, |step| step.provides.contains(&conditions::daemon_running(name, pacemaker::DAEMON)));
-    }
     found.add_step(step.because(steps::change("TLS for management", with_tls)).provides(ready));
 }

@@ -10,7 +10,7 @@ use crate::docs::{page, root};
 use crate::layers::module_graph::production;
 
 /// The functions that create a finding, each with the position of the code among its arguments.
-const FINDING_CALLS: [(&str, usize); 2] = [(".error(", 1), (".warn(", 1)];
+const FINDING_CALLS: [(&str, usize); 3] = [(".error(", 1), (".error_if_new(", 1), (".warn(", 1)];
 /// The same for findings of the parser in `src/spec`.
 const PARSER_CALLS: [(&str, usize); 6] =
     [("located(", 2), ("located_error(", 1), (" invalid(", 2), (".refuse(", 1), ("Self::new(", 0), ("Error::new(", 0)];
