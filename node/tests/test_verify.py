@@ -1,8 +1,8 @@
 """Tests the comparison and the saving of versions on plain directories."""
 
 import errno
+import json
 import os
-import subprocess
 import tempfile
 import time
 import tracemalloc
@@ -13,9 +13,10 @@ from typing import Any, Callable
 from unittest.mock import patch
 
 from bricklayer_node.files import read_json
+from bricklayer_node.verify import cli
 from bricklayer_node.verify.bricks import Brick
 from bricklayer_node.verify.comparison import Comparison
-from bricklayer_node.verify.job import Job
+from bricklayer_node.verify.job import Job, store
 from bricklayer_node.verify.pace import BLOCK, Pace
 from bricklayer_node.verify.repair import outdated, remove_names, repairable, save_versions
 from bricklayer_node.verify.tree import Names, NoVerdict, Tree, printable
@@ -221,21 +222,6 @@ class Replicas(unittest.TestCase):
         write_at(self.c, 64 * BLOCK + 1)
         self.assertEqual(self.compare(), {"/image": "contents"})
 
-    def test_the_query_asks_for_a_full_comparison_after_a_takeover(self) -> None:
-        script = (Path(__file__).parents[2] / "src/features/verify/query-verify.sh").read_text()
-        for folder in ("/var/lib/bricklayer/", "/run/bricklayer/"):
-            script = script.replace(folder, f"{self.root}/")
-
-        def is_unverified(name: str, text: str) -> bool:
-            (self.root / name).parent.mkdir(parents=True, exist_ok=True)
-            (self.root / name).write_text(text)
-            return "unverified\tv\t-\n" in subprocess.check_output(["sh", "-c", script], text=True)
-
-        for word, expected in (("", False), ("0", False), ("100", True)):
-            self.assertEqual(is_unverified("lockstep/v/watched", word.ljust(512)), expected)
-        for text, expected in (("{", True), ('{"began": 99}\n', True), ('{"began": 100}\n', False)):
-            self.assertEqual(is_unverified("verify/v/last-full", text), expected)
-
     def test_every_version_is_saved_whatever_its_name(self) -> None:
         odd = os.fsdecode(b"-a\n\xff\\ \xc3\xa9")
         self.write(odd)
@@ -295,3 +281,45 @@ class Replicas(unittest.TestCase):
         began = time.monotonic()
         Comparison(self.trees, True, Pace(10 * BLOCK, lambda: None)).run(lambda: None)
         self.assertGreater(time.monotonic() - began, 0.3)
+
+
+class Timer(unittest.TestCase):
+    def setUp(self) -> None:
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.root = Path(folder.name)
+        for volume in "ab":
+            store(self.root / "stored" / volume / "schedule", "604800 259200 1000")
+
+    def started(self, running: str = "") -> list[str]:
+        started: list[str] = []
+        with patch.multiple(
+            cli,
+            stored_folder=lambda volume: self.root / "stored" / volume,
+            volatile_folder=lambda volume: self.root / f"verify-{volume}",
+            systemctl=lambda *_: running,
+            start=lambda volume, _: started.append(volume),
+        ):
+            cli.tick()
+        return started
+
+    def fail_job(self, volume: str, seconds: int, ago: int) -> None:
+        file = self.root / f"verify-{volume}/job"
+        store(file, json.dumps({"phase": "comparing", "seconds": seconds}))
+        os.utime(file, (0, time.time() - ago))
+
+    def test_a_node_compares_one_volume_at_a_time(self) -> None:
+        self.assertEqual(self.started("bricklayer-compare-c.service loaded active running\n"), [])
+        for volume in "ab":
+            self.assertEqual(self.started(), [volume])
+            store(self.root / "stored" / volume / "last-full", json.dumps({"began": int(time.time())}))
+        self.assertEqual(self.started(), [])
+
+    def test_a_comparison_that_keeps_failing_pauses_and_lets_others_run(self) -> None:
+        self.fail_job("a", seconds=1, ago=300)
+        self.assertEqual(self.started(), ["b"])
+        (self.root / "stored/b/schedule").write_text("0 0 1000")
+        self.fail_job("a", seconds=3600, ago=3 * 3600)
+        self.assertEqual(self.started(), [])
+        self.fail_job("a", seconds=3600, ago=5 * 3600)
+        self.assertEqual(self.started(), ["a"])

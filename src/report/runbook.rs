@@ -69,7 +69,7 @@ fn overview(spec: &Spec) -> Chapter {
         ));
     }
     for (name, volume) in spec.present_volumes() {
-        let Some((verify, first)) = volume.verify.as_ref().zip(volume.bricks.first()) else { continue };
+        let Some((verify, first)) = volume.verify_schedule().zip(volume.bricks.first()) else { continue };
         let says = format!(
             "Volume {name} has `verify: {}`. Show the last comparison of its replicas.",
             serde_json::json!(verify)

@@ -6,7 +6,6 @@ use simulator::{Store, World};
 use tempfile::TempDir;
 
 use crate::binary::run;
-use crate::docs::page;
 
 const POOL: &str = "apiVersion: bricklayer/v1\ncluster: c\ntransport: simulated\nnodes: {a: {}, b: {}, c: {}}\n\
                     volumes: {v: {replica: 3, bricks: [a:/b/v, b:/b/v, c:/b/v], KEYS}}\n";
@@ -51,7 +50,7 @@ impl VerifiedCluster {
 
 #[test]
 fn a_difference_degrades_the_cluster_until_it_is_repaired() {
-    let cluster = VerifiedCluster::deploy(&POOL.replace(", KEYS", ""));
+    let cluster = VerifiedCluster::deploy(&POOL.replace("KEYS", "verify: never"));
     cluster.run("volume verify v --last", 1, "does not exist");
     cluster.run("simulate corrupt b", 0, "");
     cluster.run("volume verify v --quick", 0, "without contents");
@@ -99,21 +98,8 @@ fn a_result_names_the_nodes_with_read_errors() {
 }
 
 #[test]
-fn status_asks_for_a_full_comparison_if_refused_writes_may_have_been_missed() {
-    let cluster = VerifiedCluster::deploy(&page("tests/specs/quickstart.yaml"));
-    let watched = "/var/lib/bricklayer/lockstep/data/watched";
-    cluster.world(|world| world.node_mut(&"node01".into()).put(watched, "1767225600  ", "600"));
-    let notice = "an earlier release did not notice if a disk refused a write to volume data";
-    cluster.run("volume verify data --quick", 0, "");
-    cluster.run("status", 0, notice);
-    cluster.run("volume verify data", 0, "");
-    assert!(!cluster.run("status", 0, "").contains(notice));
-}
-
-#[test]
 fn a_schedule_runs_on_the_nodes_and_leaves_nothing_behind() {
     let cluster = VerifiedCluster::deploy(&POOL.replace("KEYS", "arbiter: 1, verify: {schedule: hourly, rate: 1GB}"));
-    cluster.run("status", 0, "has no result yet");
     cluster.run("simulate pass 6m", 0, "");
     cluster.run("simulate corrupt a", 0, "");
     cluster.run("status -v", 0, "no differences");
@@ -124,28 +110,24 @@ fn a_schedule_runs_on_the_nodes_and_leaves_nothing_behind() {
     cluster.run("simulate pass 3h", 0, "");
     cluster.run("status", 2, "is overdue: brick b:/b/v does not answer");
     cluster.run("simulate boot b", 0, "");
-    cluster.apply(&POOL.replace("KEYS", "arbiter: 1"));
+    cluster.apply(&POOL.replace("KEYS", "arbiter: 1, verify: never"));
     assert!(!cluster.has_file("verify-v.timer") && cluster.has_file("verify/v/result"));
     cluster.apply(&POOL.replace("KEYS", "arbiter: 1, state: absent"));
     assert!(!cluster.has_file("verify/v"));
 }
 
 #[test]
-fn a_volume_that_another_release_has_resynced_is_compared_once() {
-    let spec = page("tests/specs/quickstart.yaml");
-    let cluster = VerifiedCluster::deploy(&spec);
-    let take_over = || {
-        cluster.world(|world| world.node_mut(&"node01".into()).put("/usr/local/lib/bricklayer/lockstep", "old", "755"));
-        cluster.apply(&spec);
-    };
-    take_over();
-    cluster.run("simulate cut node02", 0, "");
-    cluster.run("simulate pass 3m", 0, "");
-    cluster.apply(&spec);
+fn replicas_are_compared_weekly_unless_the_spec_says_never() {
+    let cluster = VerifiedCluster::deploy(&POOL.replace("KEYS", "verify: never"));
     assert!(!cluster.has_file("verify"));
-    take_over();
-    cluster.run("simulate pass 11m", 0, "");
+    assert!(!cluster.run("status", 0, "").contains("compar"));
+    fs::write(cluster.0.path().join("c.yaml"), POOL.replace(", KEYS", "")).unwrap();
+    cluster.run("status", 0, "the comparisons of volume v are not scheduled");
+    cluster.run("apply --yes", 0, "schedule the comparisons of volume v");
+    assert!(!cluster.run("status", 0, "").contains("compar"));
+    cluster.run("simulate pass 6m", 0, "");
+    cluster.run("simulate corrupt b", 0, "");
     cluster.run("status -v", 0, "no differences");
-    take_over();
-    assert!(!cluster.has_file("bricklayer-verify-"));
+    cluster.run("simulate pass 7d", 0, "");
+    cluster.run("status", 2, "the replicas of volume v differ");
 }

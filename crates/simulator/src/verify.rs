@@ -14,7 +14,6 @@ use crate::{File, NodeName, Output, World};
 pub(crate) const PROGRAM: &str = "/usr/local/lib/bricklayer/verify";
 const STORED: &str = "/var/lib/bricklayer/verify/";
 const VOLATILE: &str = "/run/bricklayer/verify-";
-const LOCKSTEP: &str = "/var/lib/bricklayer/lockstep/";
 const TICK_MS: u64 = 300_000;
 
 impl World {
@@ -138,12 +137,10 @@ pub(crate) fn run_timers(world: &mut World, before_ms: u64) {
             let file = |name| files.get(&format!("{STORED}{volume}/{name}"));
             let schedule = file("schedule").filter(|_| files.contains_key(&timer_file(&volume)));
             let numbers: Vec<i64> = schedule.iter().flat_map(|it| it.text.split(' ').flat_map(str::parse)).collect();
-            let [period, offset, _] = numbers[..] else { continue };
+            let [period @ (1..), offset, _] = numbers[..] else { continue };
             let turn = |ms| timestamps::turn(timestamps::seconds(world, at, ms) - offset, period);
-            if period == 0 && file("result").is_some() {
-                world.node_mut(at).files.remove(&timer_file(&volume));
-            } else if period == 0 || file("last-full").is_none_or(|it| turn(it.written_ms) != turn(world.clock_ms)) {
-                run_job(world, at, &volume, period != 0, &[]);
+            if file("last-full").is_none_or(|it| turn(it.written_ms) != turn(world.clock_ms)) {
+                run_job(world, at, &volume, true, &[]);
             }
         }
     }
@@ -158,13 +155,6 @@ pub(crate) fn query(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
         if let Some(volume) = path.strip_prefix(VOLATILE).and_then(|rest| rest.strip_suffix("/job")) {
             line("job", volume, &file.text);
         }
-        if let Some(volume) = path.strip_prefix(LOCKSTEP).and_then(|rest| rest.strip_suffix("/watched")) {
-            let last_full = node.files.get(&format!("{STORED}{volume}/last-full"));
-            let was_taken_over = file.text.split_whitespace().next().is_some_and(|time| time != "0");
-            if was_taken_over && last_full.is_none_or(|it| it.written_ms < file.written_ms) {
-                line("unverified", volume, "-");
-            }
-        }
     }
     for volume in &stored_volumes(world, at) {
         let file = |name| node.files.get(&format!("{STORED}{volume}/{name}"));
@@ -178,9 +168,6 @@ pub(crate) fn query(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
             let age_ms = world.clock_ms - file("last-full").unwrap_or(schedule).written_ms;
             line("timer", volume, &(age_ms / 1000).to_string());
         }
-    }
-    for (volume, state) in node.lockstep.iter().filter(|(_, state)| state.epoch() > 0) {
-        line("epoch", volume, &state.epoch().to_string());
     }
     printed(text)
 }

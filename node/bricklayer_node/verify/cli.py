@@ -6,10 +6,13 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from ..commands import PROGRAMS
-from ..files import read_json, sync
+from ..files import age_of, locked, read_json, read_text, sync
 from ..schedule import Schedule
 from ..units import UNITS, install, is_active, start_transient, systemctl
 from .job import Job, store, stored_folder, volatile_folder
+
+RETRY_FACTOR = 4
+"""A comparison without a result is repeated after this many times its duration, so that it cannot run all the time."""
 
 
 def job_unit(volume: str) -> str:
@@ -41,19 +44,26 @@ def schedule(volume: str, settings: Sequence[str]) -> None:
     sync(UNITS / "timers.target.wants", UNITS)
 
 
-def tick(volume: str) -> None:
-    folder = stored_folder(volume)
-    period, offset, rate = (folder / "schedule").read_text().split()
-    if is_active(job_unit(volume)):
-        return
-    if period != "0":
-        times, last = Schedule(int(period), int(offset)), read_json(folder / "last-full").get("began", 0)
-        if times.last_time(last) != times.last_time(int(time.time())):
-            start(volume, ["full", rate])
-    elif read_json(folder / "result"):
-        systemctl("disable", "--now", "--no-reload", f"bricklayer-verify-{volume}.timer")
-    else:
-        start(volume, ["quick", rate])
+def is_due(volume: str) -> bool:
+    try:
+        period, offset, _ = map(int, read_text(stored_folder(volume) / "schedule").split())
+        times, last = Schedule(period, offset), read_json(stored_folder(volume) / "last-full").get("began", 0)
+        if times.last_time(last) == times.last_time(int(time.time())):
+            return False
+    except (ValueError, ZeroDivisionError):
+        return False
+    file = volatile_folder(volume) / "job"
+    job = read_json(file)
+    return bool(job.get("phase") == "done" or age_of(file) >= max(60, RETRY_FACTOR * job.get("seconds", 0)))
+
+
+def tick() -> None:
+    """Starts one comparison at most, so that the load on the disks does not grow with the number of volumes."""
+    with locked(volatile_folder("").with_name("verify.lock")):
+        due = [it.name for it in sorted(stored_folder("").iterdir()) if is_due(it.name)]
+        if due and not systemctl("list-units", "--no-legend", "--state=active", job_unit("*")).strip():
+            volume = max(due, key=lambda it: age_of(volatile_folder(it) / "job"))
+            start(volume, ["full", read_text(stored_folder(volume) / "schedule").split()[2]])
 
 
 def main(action: str = "", volume: str = "", *arguments: str) -> None:
@@ -63,7 +73,7 @@ def main(action: str = "", volume: str = "", *arguments: str) -> None:
         Job(volume, arguments).run()
     elif action == "schedule" and len(arguments) == 3:
         schedule(volume, arguments)
-    elif action == "tick" and volume:
-        tick(volume)
+    elif action == "tick":
+        tick()
     else:
         sys.exit("usage: verify start VOLUME full|quick RATE [FOLDER HOST...] | schedule VOLUME PERIOD OFFSET RATE")

@@ -39,9 +39,11 @@ class Job:
         self.pace = Pace(int(arguments[1]), self.report)
         self.state: dict[str, object] = {"arguments": arguments, "phase": "comparing"}
         self.unreadable: set[str] = set()
+        self._began = time.monotonic()
 
     def report(self, **changes: object) -> None:
         self.state.update(changes, entries=self.pace.entries, bytes=self.pace.bytes, unreadable=sorted(self.unreadable))
+        self.state["seconds"] = int(time.monotonic() - self._began)
         store(volatile_folder(self.volume) / "job", json.dumps(self.state))
 
     def run(self) -> None:

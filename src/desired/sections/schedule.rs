@@ -30,6 +30,12 @@ impl Default for BackupSchedule {
     }
 }
 
+impl BackupSchedule {
+    pub(crate) fn weekly() -> Self {
+        Self { text: "weekly".to_owned(), period: 7 * DAY, offset: 3 * DAY }
+    }
+}
+
 impl TryFrom<String> for BackupSchedule {
     type Error = String;
 
@@ -98,6 +104,26 @@ fn interval(text: &str) -> Option<u32> {
     u32::try_from(duration.as_secs()).ok().filter(|seconds| (300..=28 * DAY).contains(seconds))
 }
 
+/// A schedule such as `daily 02:30`, `saturday` or `monthly`, with times in UTC, or `never`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(try_from = "String", into = "String")]
+pub struct CheckSchedule(pub(crate) Option<BackupSchedule>);
+
+impl TryFrom<String> for CheckSchedule {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        let text = Some(text).filter(|text| !text.eq_ignore_ascii_case("never"));
+        text.map(BackupSchedule::try_from).transpose().map(Self).map_err(|error| format!("{error}, or `never`"))
+    }
+}
+
+impl From<CheckSchedule> for String {
+    fn from(schedule: CheckSchedule) -> Self {
+        schedule.0.map_or_else(|| "never".to_owned(), String::from)
+    }
+}
+
 /// Reads a schedule, or `never`.
 pub(super) fn or_never<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<BackupSchedule>, D::Error> {
     let text = Option::<String>::deserialize(deserializer)?.filter(|text| !text.eq_ignore_ascii_case("never"));
@@ -137,6 +163,7 @@ mod tests {
             let at = Timestamp::from_second(offset.into()).unwrap().strftime("%A %R").to_string();
             assert_eq!((period, at.as_str()), (days * DAY, first));
         }
+        assert_eq!(BackupSchedule::try_from("weekly".to_owned()), Ok(BackupSchedule::weekly()));
         let times = ["hourly 00:30", "daily 24:00", "daily 2", "daily 2:30 CET", "daily 2:30 pm"];
         for wrong in times.into_iter().chain(["", "0 2 * * *", "1m", "31d", "6M", "every 2 days 02:30:00"]) {
             assert!(BackupSchedule::try_from(wrong.to_owned()).is_err(), "{wrong}");

@@ -2,10 +2,63 @@
 
 use std::str::FromStr;
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::de::MapAccess;
+use serde::de::value::MapAccessDeserializer;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::schedule::BackupSchedule;
+use super::schedule::{BackupSchedule, CheckSchedule};
+use crate::desired::format::short_form::{MapReader, word_or_map};
+use crate::model::InvalidValue;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum VerifySetting {
+    Never,
+    Scheduled(VerifySchedule),
+}
+
+impl Serialize for VerifySetting {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match self {
+            Self::Never => CheckSchedule(None).serialize(serializer),
+            Self::Scheduled(schedule) => schedule.serialize(serializer),
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for VerifySetting {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct ScheduleReader;
+        impl<'de> MapReader<'de, VerifySetting> for ScheduleReader {
+            fn read<A: MapAccess<'de>>(self, entries: A) -> Result<VerifySetting, A::Error> {
+                VerifySchedule::deserialize(MapAccessDeserializer::new(entries)).map(VerifySetting::Scheduled)
+            }
+        }
+        let from_word = |word: &str| match CheckSchedule::try_from(word.to_owned()) {
+            Ok(CheckSchedule(Some(schedule))) => Ok(Self::Scheduled(VerifySchedule { schedule, rate: None })),
+            Ok(CheckSchedule(None)) => Ok(Self::Never),
+            Err(_) => Err(InvalidValue::new(
+                format!("`{word}` is not a schedule"),
+                "write `never`, `daily 02:30`, `saturday 23:00` or `monthly`, with times in UTC",
+            )),
+        };
+        word_or_map(deserializer, "`never`, a schedule, or a map with settings", from_word, ScheduleReader)
+    }
+}
+
+impl JsonSchema for VerifySetting {
+    fn schema_name() -> std::borrow::Cow<'static, str> {
+        "VerifySetting".into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        let word = json_schema!({ "description": "`never`, or a schedule such as `monthly`.", "type": "string" });
+        json_schema!({
+            "description": "When the nodes compare the replicas: `never`, a schedule, or a map with settings.",
+            "oneOf": [word, generator.subschema_for::<VerifySchedule>()]
+        })
+    }
+}
 
 /// Compares the replicas regularly, as `bricklayer volume verify` does. The nodes do that by themselves.
 ///
@@ -19,7 +72,8 @@ use super::schedule::BackupSchedule;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct VerifySchedule {
-    /// When a comparison begins. One that was missed, or had no result, is repeated as soon as possible.
+    /// When a comparison begins. One that was missed, or had no result, is repeated. The default is `weekly`.
+    #[serde(default = "BackupSchedule::weekly")]
     pub schedule: BackupSchedule,
     /// How much it reads from each brick per second, at most. The default is `50MB`.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -8,7 +8,8 @@ use serde::de::value::MapAccessDeserializer;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::clients::VolumeClient;
-use super::verify::VerifySchedule;
+use super::schedule::BackupSchedule;
+use super::verify::{VerifySchedule, VerifySetting};
 use crate::desired::format::options_schema;
 use crate::desired::format::short_form::{MapReader, word_or_map};
 use crate::desired::migration::Migration;
@@ -104,9 +105,9 @@ pub struct Volume {
     /// The value of `lockstep` if the spec has none. It depends on other sections, and on the cluster.
     #[serde(skip)]
     pub lockstep_by_default: bool,
-    /// When the nodes compare the replicas. By default, only `bricklayer volume verify` does.
+    /// When the nodes compare the replicas. With `never`, only `bricklayer volume verify` does. The default is `weekly`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub verify: Option<VerifySchedule>,
+    pub verify: Option<VerifySetting>,
     /// Whether bricks may be on the root file system of a node. Only for trying things out: full bricks then fill up
     /// the root file system. The default is `false`.
     #[serde(default)]
@@ -120,6 +121,16 @@ impl Volume {
     /// Whether the volume uses the lockstep protocol. Every decision about the protocol starts here.
     pub(crate) fn uses_lockstep(&self) -> bool {
         self.lockstep.unwrap_or(self.lockstep_by_default) && self.state != VolumeState::Absent
+    }
+
+    /// When the nodes compare its replicas.
+    pub(crate) fn verify_schedule(&self) -> Option<VerifySchedule> {
+        match &self.verify {
+            _ if self.replica.is_none() || self.state == VolumeState::Absent => None,
+            Some(VerifySetting::Never) => None,
+            Some(VerifySetting::Scheduled(schedule)) => Some(schedule.clone()),
+            None => Some(VerifySchedule { schedule: BackupSchedule::weekly(), rate: None }),
+        }
     }
 
     /// Its bricks, and those that are about to replace some of them.

@@ -9,6 +9,7 @@ pub(crate) mod state;
 mod status;
 
 use crate::desired::roles::SpecRules;
+use crate::desired::sections::verify::VerifySetting;
 use crate::desired::{Spec, VolumeState};
 use crate::model::{Findings, SpecPath, Status};
 use crate::observed::PlanContext;
@@ -19,7 +20,7 @@ pub(super) struct Verifications;
 impl SpecRules for Verifications {
     fn check(&self, spec: &Spec, findings: &mut Findings) {
         for (name, volume) in spec.volumes.iter().filter(|(_, volume)| volume.state != VolumeState::Absent) {
-            if volume.verify.is_some() && volume.replica.is_none() {
+            if matches!(volume.verify, Some(VerifySetting::Scheduled(_))) && volume.replica.is_none() {
                 let message = format!("volume {name} has no replicas to compare");
                 findings.error(SpecPath::of(["volumes"]).at(name).at("verify"), "verify", message, "remove `verify`");
             }

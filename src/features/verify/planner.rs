@@ -4,20 +4,16 @@ use std::collections::BTreeSet;
 
 use super::program;
 use super::state::{VerifyState, comparing_node};
+use crate::desired::sections::verify::VerifySchedule;
 use crate::desired::{Volume, conditions};
-use crate::features::lockstep::program as lockstep;
 use crate::model::{
     Command, Difference, NodeName, Place, Sentence, Step, Subject, SubjectKind, SubjectState, UnknownReason, Verb,
     VolumeName,
 };
 use crate::observed::PlanContext;
 use crate::plan::planner::{Assessment, Planner};
-use crate::tools::{gluster, node};
+use crate::tools::gluster;
 
-/// The number of a lockstep record until the first outage.
-const FIRST_EPOCH: u64 = 3;
-
-/// Runs after the planner of lockstep, because it delays one of its steps.
 pub(crate) struct VerifyTimers;
 
 impl Planner for VerifyTimers {
@@ -25,7 +21,7 @@ impl Planner for VerifyTimers {
         let mut with_program = BTreeSet::new();
         for (name, volume) in &cx.spec.volumes {
             for node in cx.spec.nodes.keys() {
-                let timer = VolumeTimer { cx, name, volume, node };
+                let timer = VolumeTimer { name, volume, node };
                 let state = VerifyState::observed(cx, name, node);
                 if cx.intent.request.is_none() && timer.assess(state, found) {
                     with_program.insert(node);
@@ -39,7 +35,6 @@ impl Planner for VerifyTimers {
 }
 
 struct VolumeTimer<'a> {
-    cx: &'a PlanContext<'a>,
     name: &'a VolumeName,
     volume: &'a Volume,
     node: &'a NodeName,
@@ -49,41 +44,25 @@ impl VolumeTimer<'_> {
     /// Returns whether the node needs the program.
     fn assess(&self, state: Result<VerifyState, UnknownReason>, found: &mut Assessment) -> bool {
         let is_comparing = comparing_node(self.volume) == Some(self.node);
-        let enabled = self.subject().is(SubjectState::Configured);
-        match (state, self.volume.verify.as_ref().filter(|_| is_comparing)) {
-            (Err(why), Some(_)) if why != UnknownReason::NotAsked => found.unknown(enabled, &why),
-            (Ok(state), Some(verify))
-                if state.timer.is_none() || state.schedule != Some(program::settings(Some(verify))) =>
-            {
-                found.add_step(self.schedule("schedule the comparisons", verify.schedule.clone().into()));
+        let verify = self.volume.verify_schedule().filter(|_| is_comparing);
+        match (state, &verify) {
+            (Err(why), Some(_)) if why != UnknownReason::NotAsked => {
+                found.unknown(self.subject().is(SubjectState::Configured), &why);
+            }
+            (Ok(state), Some(verify)) if state.timer.is_none() || state.schedule != Some(program::settings(verify)) => {
+                found.add_step(self.schedule(verify));
             }
             (Ok(state), None) if !is_comparing && state.is_stored => {
                 let step = self.step(Verb::Remove, "forget the comparisons", program::remove(self.name));
                 found.add_step(step.because(Difference::ended("verify", "stored")));
             }
-            (Ok(state), None) if state.schedule.is_some() && !state.runs_once() => {
+            (Ok(state), None) if state.schedule.is_some() => {
                 let step = self.step(Verb::Remove, "end the comparisons", program::unschedule(self.name));
                 found.add_step(step.because(Difference::ended("verify", "scheduled")));
             }
-            (Ok(state), None) if is_comparing && self.has_unchecked_resyncs(&state) => {
-                // Only the old daemon shows that this step is left to do.
-                let replaced = conditions::file_written(lockstep::SCRIPT_FILE, self.node);
-                found.delay(&enabled, |step| step.provides.contains(&replaced));
-                found.add_step(self.schedule("schedule a quick comparison", "once".to_owned()).provides(enabled));
-                return true;
-            }
             _ => {}
         }
-        is_comparing && self.volume.verify.is_some()
-    }
-
-    /// Whether the daemon of another release has resynced the volume. The first one could leave a renamed file's old name.
-    fn has_unchecked_resyncs(&self, state: &VerifyState) -> bool {
-        let is_unchecked = state.epoch > Some(FIRST_EPOCH) && state.result.is_none() && state.timer.is_none();
-        is_unchecked && self.volume.uses_lockstep() && {
-            let daemon = self.cx.query(self.node, &node::text_of(lockstep::SCRIPT_FILE));
-            daemon.known().and_then(Option::as_deref).is_some_and(|text| text != lockstep::SCRIPT)
-        }
+        verify.is_some()
     }
 
     fn subject(&self) -> Subject {
@@ -95,9 +74,9 @@ impl VolumeTimer<'_> {
         Step::run(&self.subject(), verb, summary, Place::On(self.node.clone()), command)
     }
 
-    fn schedule(&self, action: &str, when: String) -> Step {
-        self.step(Verb::Enable, action, program::schedule(self.name, self.volume.verify.as_ref()))
-            .because(Difference::new("verify", when))
+    fn schedule(&self, verify: &VerifySchedule) -> Step {
+        self.step(Verb::Enable, "schedule the comparisons", program::schedule(self.name, verify))
+            .because(Difference::new("verify", String::from(verify.schedule.clone())))
             .requires(conditions::file_written(program::FILE, self.node))
             // It depends on Python.
             .requires(conditions::package_installed(self.node, gluster::PACKAGE))

@@ -30,13 +30,12 @@ pub(crate) fn start(volume: &VolumeName, is_quick: bool, rate: ReadRate, repair:
     Command::changes(Program::Tool(FILE), args.into_iter().chain(repair.iter().map(String::as_str)))
 }
 
-/// A schedule as the node stores it. `None` stands for a single quick comparison.
-pub(super) fn settings(verify: Option<&VerifySchedule>) -> String {
-    let (period, offset) = verify.map_or((0, 0), |it| (it.schedule.period, it.schedule.offset));
-    format!("{period} {offset} {}", verify.and_then(|it| it.rate).unwrap_or_default().bytes())
+/// A schedule as the node stores it.
+pub(super) fn settings(VerifySchedule { schedule, rate }: &VerifySchedule) -> String {
+    format!("{} {} {}", schedule.period, schedule.offset, rate.unwrap_or_default().bytes())
 }
 
-pub(super) fn schedule(volume: &VolumeName, verify: Option<&VerifySchedule>) -> Command {
+pub(super) fn schedule(volume: &VolumeName, verify: &VerifySchedule) -> Command {
     Command::changes(Program::Tool(FILE), ["schedule", volume.as_str()].into_iter().chain(settings(verify).split(' ')))
 }
 

@@ -26,12 +26,3 @@ for folder in /var/lib/bricklayer/verify/*; do
     line timer "$(($(date +%s) - since))"
   fi
 done
-for folder in /var/lib/bricklayer/lockstep/*; do
-  volume=${folder##*/}
-  if [ -e "$folder/record" ] && read -r _ epoch _ <"$folder/record"; then line epoch "${epoch:--}"; fi
-  [ -e "$folder/watched" ] || continue
-  watched=$(sed -n '1s/^\([0-9]\{1,18\}\).*/\1/p' "$folder/watched")
-  full=/var/lib/bricklayer/verify/$volume/last-full began=
-  if [ -e "$full" ]; then began=$(sed -n '1s/.*"began": *\([0-9]\{1,18\}\).*/\1/p' "$full"); fi
-  if [ "${watched:-0}" -gt "${began:-0}" ]; then line unverified -; fi
-done

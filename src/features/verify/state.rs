@@ -25,10 +25,6 @@ pub(crate) struct VerifyState {
     pub(crate) is_running: bool,
     pub(crate) job: Option<VerifyJob>,
     pub(crate) result: Option<Result<Verification, &'static str>>,
-    /// The number of the lockstep record.
-    pub(super) epoch: Option<u64>,
-    /// Whether an earlier release may have missed refused writes since the last full comparison.
-    pub(super) is_unverified: bool,
 }
 
 /// The progress of a comparison or a repair.
@@ -91,11 +87,6 @@ impl VerifyState {
         }
         Ok(state)
     }
-
-    /// Whether the schedule is that of a single comparison.
-    pub(super) fn runs_once(&self) -> bool {
-        self.schedule.as_ref().is_some_and(|settings| settings.starts_with("0 "))
-    }
 }
 
 fn read(output: &Output) -> Result<BTreeMap<String, VerifyState>, ReadError> {
@@ -110,8 +101,6 @@ fn read(output: &Output) -> Result<BTreeMap<String, VerifyState>, ReadError> {
             "running" => state.is_running = true,
             "job" => state.job = serde_json::from_str(value).ok(),
             "result" => state.result = Some(read_result(value)),
-            "epoch" => state.epoch = value.parse().ok(),
-            "unverified" => state.is_unverified = true,
             _ => return Err(ReadError::Garbled(kind.to_owned())),
         }
     }

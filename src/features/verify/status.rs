@@ -5,6 +5,8 @@ use crate::desired::{Volume, VolumeState};
 use crate::model::{Next, Status, UnknownReason, VolumeName};
 use crate::observed::PlanContext;
 
+const DAY: i64 = 86_400;
+
 pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
     for shown in &mut status.volumes {
         let (name, volume) = (&shown.name, &cx.spec.volumes[&shown.name]);
@@ -19,12 +21,6 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
         };
         status.notices.extend(schedule_notice(cx, name, volume, &state));
         let verify = |flag| cx.intent.arguments.command(format_args!("volume verify {name}{flag}"));
-        if state.is_unverified && volume.state == VolumeState::Started {
-            status.notices.push(format!(
-                "an earlier release did not notice if a disk refused a write to volume {name}: run `{}` once",
-                verify("")
-            ));
-        }
         match &state.result {
             Some(Ok(result)) if result.different > 0 => degraded.push(format!(
                 "the replicas of volume {name} differ; `{}` lists the files, and `{}` saves and repairs them",
@@ -41,19 +37,14 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
 }
 
 fn schedule_notice(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume, state: &VerifyState) -> Option<String> {
-    let problem = match (&volume.verify, state.timer) {
-        _ if volume.state != VolumeState::Started => return None,
-        (Some(_), None) => {
-            return Some(format!(
-                "the comparisons of volume {name} are not scheduled: run {}",
-                cx.suggest(Next::Apply)
-            ));
-        }
-        (Some(verify), Some(age)) if age > 2 * i64::from(verify.schedule.period) => "is overdue",
-        (_, Some(_)) if state.result.is_none() => "has no result yet",
-        _ => return None,
+    let verify = volume.verify_schedule().filter(|_| volume.state == VolumeState::Started)?;
+    let Some(age) = state.timer else {
+        return Some(format!("the comparisons of volume {name} are not scheduled: run {}", cx.suggest(Next::Apply)));
     };
     let failure = state.job.as_ref().and_then(|job| job.failure.as_ref());
+    // The first comparison is due at once, but it may have to wait for those of other volumes.
+    let is_first_late = state.result.is_none() && failure.is_some() && age > DAY;
     let cause = failure.map(|failure| format!(": {failure}")).unwrap_or_default();
-    Some(format!("the comparison of the replicas of volume {name} {problem}{cause}"))
+    (is_first_late || age > 2 * i64::from(verify.schedule.period))
+        .then(|| format!("the comparison of the replicas of volume {name} is overdue{cause}"))
 }

@@ -7,6 +7,7 @@ use roxmltree::Node as XmlNode;
 use super::machines::ListedBrick;
 use super::{SpecBuilder, text};
 use crate::desired::sections::clients::VolumeClient;
+use crate::desired::sections::verify::VerifySetting;
 use crate::desired::timing::{PING_TIMEOUT, TCP_TIMEOUT};
 use crate::desired::{Brick, Mount, TlsSpec, Volume, VolumeState};
 use crate::features::access::options::{ADDRESSES, NAMES};
@@ -126,6 +127,7 @@ impl SpecBuilder<'_> {
             disperse: (disperse > 0).then_some(disperse),
             redundancy: (redundancy > 0).then_some(redundancy),
             bricks,
+            verify: (replica > 1).then_some(VerifySetting::Never),
             allow_root_partition: is_at_root,
             state: if is_started { VolumeState::Started } else { VolumeState::Stopped },
             ..Volume::default()

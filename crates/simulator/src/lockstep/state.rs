@@ -19,10 +19,6 @@ pub struct LockstepState {
 }
 
 impl LockstepState {
-    pub(crate) fn epoch(&self) -> u64 {
-        self.record.epoch
-    }
-
     pub(crate) fn holder(&self) -> &Holder {
         &self.record.holder
     }

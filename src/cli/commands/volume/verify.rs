@@ -214,7 +214,7 @@ impl VerifyCommand<'_> {
 
     /// Starts a job, and prints its progress until it has succeeded. Returns `None` at the time limit.
     async fn job(&self, ui: &mut Ui, node: &NodeName, repair: &[String]) -> Result<Option<VerifyState>, CliError> {
-        let rate = self.args.rate.or(self.volume.verify.as_ref().and_then(|it| it.rate)).unwrap_or_default();
+        let rate = self.args.rate.or(self.volume.verify_schedule().and_then(|it| it.rate)).unwrap_or_default();
         let journal = self.cluster.journal()?;
         let reconciler = self.cluster.reconciler(&journal, TimeLimit::Fixed(Duration::ZERO), self.interrupt.stop());
         let mut commands = DirectCommands::new(&reconciler, &format!("volume/{}/verify", self.name));

@@ -35,7 +35,6 @@ check_rarely() {
   watch_clock
   has_firewall || firewall=
   if $inherited; then share_volfile; fi
-  note_watch
   if is_disk_stalled; then return; fi
   # On a disk with room, the ballast has nothing to free.
   if ! $calm || [ "$now_ms" -ge "$disk_check_at" ]; then

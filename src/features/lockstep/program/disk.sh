@@ -155,9 +155,3 @@ check_disk_rarely() {
     keep_indexed
   fi
 }
-
-# note_watch: an earlier release has not read the logs. `status` asks for a comparison if that one has used the volume.
-note_watch() {
-  if [ -e "$stored/watched" ]; then return; fi
-  if [ -e "$stored/record" ]; then store "$stored/watched" "$(date +%s)"; else store "$stored/watched" 0; fi
-}

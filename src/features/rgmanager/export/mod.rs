@@ -200,7 +200,11 @@ fn report_missing_objects(spec: &Spec, findings: &mut Findings) {
             ("clients", volume.clients.is_some(), "cluster.conf does not restrict the clients of a volume"),
             ("quota", !volume.quota.is_empty(), "cluster.conf has no quota"),
             ("lockstep", volume.lockstep == Some(true), "lockstep needs Pacemaker"),
-            ("verify", volume.verify.is_some(), "rgmanager does not compare replicas"),
+            (
+                "verify",
+                volume.verify.is_some() && volume.verify_schedule().is_some(),
+                "rgmanager does not compare replicas",
+            ),
         ];
         for (key, _, message) in keys.into_iter().filter(|(_, is_used, _)| *is_used) {
             findings.warn(SpecPath::of(["volumes", name.as_str(), key]), "not-in-rgmanager", message, "");
