@@ -13,13 +13,15 @@ from typing import Any, Callable
 from unittest.mock import patch
 
 from bricklayer_node.files import read_json
+from bricklayer_node.gluster.layout import SHARD_BYTES
+from bricklayer_node.image.extents import Extent, MappedFile
 from bricklayer_node.verify import cli
 from bricklayer_node.verify.bricks import Brick
 from bricklayer_node.verify.comparison import Comparison
 from bricklayer_node.verify.job import Job, store
 from bricklayer_node.verify.pace import BLOCK, Pace
 from bricklayer_node.verify.repair import outdated, remove_names, repairable, save_versions
-from bricklayer_node.verify.tree import Names, NoVerdict, Tree, printable
+from bricklayer_node.verify.tree import Names, NoVerdict, Tree, from_printable, printable
 
 
 class PlainTree(Tree):
@@ -69,7 +71,7 @@ class Replicas(unittest.TestCase):
         self.addCleanup(patcher.stop)
         return failed
 
-    def run_job(self, source: str = "") -> dict[str, Any]:
+    def run_job(self, source: str = "", action: str = "overwrite") -> dict[str, Any]:
         """Compares, or repairs from `source`. Returns the job's state and result, and the replicas that it blames."""
         bricks = [Brick(tree.host, tree.host, tree.root, True, "") for tree in self.trees]
         folder, blamed = self.root / "job", {}
@@ -84,7 +86,7 @@ class Replicas(unittest.TestCase):
             blame=lambda _, found, at: blamed.update({printable(it.path): outdated(it, at) for it in found}),
         ):
             with patch.object(Pace, "pause"), patch("bricklayer_node.verify.job.run"), patch("builtins.print"):
-                Job("v", ["full", str(1 << 50), *([str(self.root / "saved"), source] if source else [])]).run()
+                Job("v", ["full", str(1 << 50), *([action, str(self.root / "saved"), source] if source else [])]).run()
         return {**read_json(folder / "result"), **read_json(folder / "job"), "blamed": blamed}
 
     def test_each_kind_of_difference_is_found(self) -> None:
@@ -142,6 +144,7 @@ class Replicas(unittest.TestCase):
 
     def test_a_read_error_names_the_node(self) -> None:
         expected = [{"path": "/directory/equal", "kind": "unreadable", "nodes": [["b"], ["a", "c"]]}]
+        expected = [{**expected[0], "intact": ["a", "c"], "imageRanges": []}]
         for code in (errno.EIO, errno.ENODATA, errno.EREMOTEIO, errno.EILSEQ, errno.ETIMEDOUT):
             self.damage({self.b / "directory/equal": [0]}, code)
             result = self.run_job()
@@ -178,11 +181,74 @@ class Replicas(unittest.TestCase):
         job = self.run_job("b")
         self.assertEqual((job["blamed"], job["skipped"]), ({}, {"path": "/directory/equal", "readers": ["a"]}))
 
+    def spoil(self, file: Path, offset: int) -> None:
+        with file.open("r+b") as stream:
+            stream.seek(offset)
+            stream.write(b"garbage")
+
+    def test_two_readable_versions_are_repaired_only_from_a_chosen_node(self) -> None:
+        del self.trees[2]
+        for name in ("contents", "mode", "missing"):
+            self.write(name)
+        self.spoil(self.a / "contents", 0)
+        (self.a / "mode").chmod(0o700)
+        (self.a / "missing").unlink()
+        os.link(self.b / "directory/equal", self.b / "link")
+        self.assertEqual([it["intact"] for it in self.run_job()["differences"]], [[]] * 4)
+        self.assertEqual([self.run_job(source, "repair")["blamed"] for source in "ab"], [{}, {}])
+        self.assertTrue((self.b / "link").exists())
+        self.assertEqual(self.run_job("b")["blamed"]["/contents"], [0])
+
+    def test_a_read_error_is_evidence_only_if_the_rest_of_the_file_is_equal(self) -> None:
+        del self.trees[2]
+        for name in ("equal", "other"):
+            self.write(name, b"x" * (2 * BLOCK))
+        self.spoil(self.a / "other", BLOCK)
+        self.damage({self.b / "equal": [0], self.b / "other": [0]})
+        self.assertEqual(self.run_job("a", "repair")["blamed"], {"/equal": [1]})
+
+    def test_a_majority_must_hold_for_every_block(self) -> None:
+        self.write("image", b"x" * (3 * BLOCK))
+        self.spoil(self.b / "image", 0)
+        self.spoil(self.a / "image", 2 * BLOCK)
+        self.assertEqual(self.run_job()["differences"][0]["intact"], ["c"])
+        for action in ("repair", "overwrite"):
+            self.assertEqual([self.run_job(source, action)["blamed"] for source in "ac"], [{}, {"/image": [0, 1]}])
+        self.spoil(self.c / "image", BLOCK)
+        self.assertEqual([self.run_job(source, "repair")["blamed"] for source in "abc"], [{}] * 3)
+
+    def test_an_arbiter_is_evidence_for_names_but_not_for_contents(self) -> None:
+        self.write("name")
+        self.trees[2].has_data = False
+        (self.b / "name").unlink()
+        self.spoil(self.b / "directory/equal", 0)
+        self.assertEqual(self.run_job("a", "repair")["blamed"], {"/name": [1]})
+
+    def test_each_version_of_a_file_inside_an_image_is_saved(self) -> None:
+        self.write(".bricklayer-image/disk")
+        for number in (1, 2):
+            self.write(f".shard/0a.{number}", b"%d" % number * SHARD_BYTES)
+        self.spoil(self.b / ".shard/0a.2", 4096)
+        ranges = self.run_job()["differences"][0]["imageRanges"]
+        self.assertEqual(ranges, [[SHARD_BYTES + 4096, SHARD_BYTES + 8192]])
+        status = os.stat_result((0o100600, 0, 0, 0, 0, 0, 12000, 0, 0, 0))
+        files = [
+            MappedFile("/srv/table", status, [Extent(0, SHARD_BYTES - 4096, 12288)]),
+            MappedFile("/srv/other", status, [Extent(0, SHARD_BYTES + 8192, 12288)]),
+        ]
+        with patch("bricklayer_node.verify.job.mounted_root", return_value="/srv"):
+            with patch("bricklayer_node.verify.inner_files.mapped_files", return_value=files):
+                job = self.run_job("/.shard/0a.2", "save")
+        saved, good = Path(job["saved"], "image"), b"1" * 4096 + b"2" * 7904
+        versions = [(saved / host / "srv/table").read_bytes() for host in "ab"]
+        self.assertEqual(versions, [good, good[:8192] + b"garbage" + good[8199:]])
+        self.assertEqual((job["blamed"], list(saved.rglob("other"))), ({}, []))
+
     def test_a_read_error_does_not_let_the_source_overrule_a_majority(self) -> None:
         self.write("image", b"x" * (2 * BLOCK))
         (self.a / "image").write_bytes(b"y" * (2 * BLOCK))
         self.damage({self.b / "image": [0]})
-        self.assertEqual([self.run_job(source)["blamed"] for source in "ac"], [{}, {"/image": [1]}])
+        self.assertEqual([self.run_job(source)["blamed"] for source in "ac"], [{}, {"/image": [0, 1]}])
 
     def test_a_source_with_a_read_error_overwrites_nothing_whatever_the_difference(self) -> None:
         self.write("size")
@@ -229,6 +295,7 @@ class Replicas(unittest.TestCase):
         (self.b / "only/below").mkdir(parents=True, mode=0o710)
         (self.b / "only/below/link").symlink_to("nowhere")
         self.assertEqual(self.compare(), {"/-a\\x0a\\xff\\x5c é": "size", "/only": "missing"})
+        self.assertEqual(from_printable("/-a\\x0a\\xff\\x5c é"), (os.fsencode(odd),))
         saved = self.root / "saved"
         save_versions(self.comparison, saved, 0)
         for replica in self.all:

@@ -3,6 +3,8 @@
 use super::text::{Paint, TextStyle, WrappedText, clean, count};
 use crate::model::{ReplicaDifference, ReplicaDifferenceKind, Verification, VerifyReport, human_size};
 
+const MOST_FILES: usize = 5;
+
 #[must_use]
 pub fn report(VerifyReport { volume, saved, verification, .. }: &VerifyReport, style: TextStyle) -> String {
     let Verification { ended, contents, entries, bytes, different, differences, unreadable, .. } = verification;
@@ -13,6 +15,7 @@ pub fn report(VerifyReport { volume, saved, verification, .. }: &VerifyReport, s
         // A paragraph would merge the spaces in a name.
         page.line(2, &[(Paint::Strong, &clean(&difference.path))]);
         page.paragraph(4, 4, &[(Paint::Plain, &describe(difference))]);
+        list_image_files(&mut page, difference);
     }
     if *different > differences.len() {
         page.paragraph(2, 2, &[(Paint::Plain, &format!("and {} more", different - differences.len()))]);
@@ -27,9 +30,27 @@ pub fn report(VerifyReport { volume, saved, verification, .. }: &VerifyReport, s
     let data = if *contents { format!("with {}", human_size(*bytes)) } else { "without contents".to_owned() };
     page.paragraph(0, 2, &[(Paint::Plain, &format!("compared {} {data} at {ended}", count(*entries, "file")))]);
     if let Some(saved) = saved {
-        page.paragraph(0, 2, &[(Paint::Plain, "the versions from before the repair are in"), (Paint::Strong, saved)]);
+        page.paragraph(0, 2, &[(Paint::Plain, "the versions that differed are saved in"), (Paint::Strong, saved)]);
     }
     page.finish()
+}
+
+fn list_image_files(page: &mut WrappedText, difference: &ReplicaDifference) {
+    let text = match difference.image_files.as_deref() {
+        _ if difference.image_ranges.is_empty() => return,
+        None => "in the image; the file is unknown, because the image is not mounted or has too many files",
+        Some([]) => "in the image, but in no file: in free space, or in the file system's own data",
+        Some(files) => {
+            for file in files.iter().take(MOST_FILES) {
+                page.line(4, &[(Paint::Plain, "in"), (Paint::Strong, &clean(file))]);
+            }
+            if files.len() <= MOST_FILES {
+                return;
+            }
+            &format!("and in {} more", files.len() - MOST_FILES)
+        }
+    };
+    page.paragraph(4, 4, &[(Paint::Plain, text)]);
 }
 
 pub(super) fn verdict(verification: &Verification) -> (Paint, String) {

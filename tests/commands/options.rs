@@ -60,7 +60,7 @@ const CASES: &[Case] = &[
     ("volume heal wide", "outcome", Folder::add_wide_volume),
     ("volume rebalance wide", "outcome", Folder::add_wide_volume),
     ("volume verify data", "verify", |_| ()),
-    ("volume verify data --repair", "verify", |it| it.prepare(&["simulate corrupt node02"])),
+    ("volume verify data --repair --from node01", "verify", |it| it.prepare(&["simulate corrupt node02"])),
     ("node drain node01", "outcome", |_| ()),
     ("node resume node02", "outcome", |it| it.prepare(&["node drain node02"])),
     ("node replace node02 --lost node02", "outcome", |it| {

@@ -61,9 +61,8 @@ fn a_difference_degrades_the_cluster_until_it_is_repaired() {
     cluster.run("simulate boot c", 0, "");
     cluster.run("simulate pass 2m", 0, "");
     cluster.run("status", 2, "the replicas of volume v differ");
-    cluster.run("volume verify v --repair", 1, "--repair --from a");
-    cluster.run("volume verify v --repair --from b", 2, "if two replicas agree");
-    cluster.run("volume verify v --repair --from c", 0, "c:/var/lib/bricklayer/saved/v-");
+    cluster.run("volume verify v --repair --from b", 2, "the files whose right version is known");
+    cluster.run("volume verify v --repair", 0, "a:/var/lib/bricklayer/saved/v-");
     cluster.run("status -v", 0, "no differences");
     for (text, message) in [("{", "is damaged"), (r#"{"formatVersion": 2}"#, "newer version")] {
         cluster.world(|world| world.node_mut(&"a".into()).put("/var/lib/bricklayer/verify/v/result", text, "600"));
@@ -71,6 +70,22 @@ fn a_difference_degrades_the_cluster_until_it_is_repaired() {
         cluster.run("plan", 0, "no changes");
         cluster.run("volume verify v", 0, "no differences");
     }
+}
+
+#[test]
+fn one_of_two_readable_versions_is_overwritten_only_with_from() {
+    let cluster = VerifiedCluster::deploy(&crate::docs::page("specs/quickstart.yaml"));
+    cluster.run("simulate corrupt node01", 0, "");
+    for (args, part) in [
+        ("volume verify db", "node02 versus node01 in /srv/db/example"),
+        ("status", "volume verify db --last"),
+        ("volume verify db --repair", "nothing shows which version is right"),
+        ("volume verify db --last", "volume verify db --save"),
+    ] {
+        assert!(!cluster.run(args, 2, part).contains("--repair"), "{args}");
+    }
+    assert!(!cluster.run("volume verify db --save", 2, "are saved in node01:/var/lib").contains("--from node"));
+    cluster.run("volume verify db --repair --from node02", 0, "no differences");
 }
 
 #[test]
@@ -90,9 +105,9 @@ fn a_result_names_the_nodes_with_read_errors() {
     cluster.run("volume verify v --last", 0, "no differences compared");
     store(r#""different": 0, "differences": [], "unreadable": ["a"]"#);
     cluster.run("volume verify v --last", 0, "a could not read some blocks at first; check its disk");
-    store_unreadable(r#"[["a"], ["b", "c"]]"#);
+    store_unreadable(r#"[["a"], ["b", "c"]], "intact": ["b", "c"]"#);
     cluster.run("volume verify v --last", 2, "/f cannot be read on a a cannot read some blocks; check its disk");
-    cluster.run("volume verify v --last", 2, "--repair --from b");
+    cluster.run("volume verify v --last", 2, "volume verify v --repair");
     store_unreadable(r#"[["a", "b", "c"]]"#);
     cluster.run("volume verify v --last", 2, "no node can read all of /f");
 }

@@ -14,6 +14,7 @@ use crate::{File, NodeName, Output, World};
 pub(crate) const PROGRAM: &str = "/usr/local/lib/bricklayer/verify";
 const STORED: &str = "/var/lib/bricklayer/verify/";
 const VOLATILE: &str = "/run/bricklayer/verify-";
+const SHARD: &str = "/.shard/5f0c2b1e-7d43-4a9e-8c16-3b9a64e0d2f7.6";
 const TICK_MS: u64 = 300_000;
 
 impl World {
@@ -64,12 +65,18 @@ fn run_job(world: &mut World, at: &NodeName, name: &str, is_full: bool, repair: 
     match (settled(world, at, name), repair) {
         (Err(failure), _) => (job["phase"], job["failure"]) = ("comparing".into(), failure.into()),
         (Ok(volume), []) => compare(world, at, &volume, contents),
-        (Ok(volume), [folder, hosts @ ..]) => {
+        (Ok(volume), [action, rest @ ..]) => {
             for groups in differences(world, &volume, contents) {
-                let source = groups.iter().find(|group| group.iter().any(|brick| hosts.contains(&brick.host.as_str())));
-                if source.is_some_and(|source| groups.iter().all(|group| group.len() <= source.len())) {
+                let source = groups.iter().find(|group| group.iter().any(|brick| rest.contains(&brick.host.as_str())));
+                let repairs = source.is_some_and(|source| match intact(&groups) {
+                    [] => *action == "overwrite",
+                    intact => intact == source.as_slice(),
+                });
+                if repairs {
                     groups.iter().flatten().for_each(|brick| set_corrupt(world, brick, false));
-                    job["saved"] = format!("{folder}/{name}-20261124-k3v9x2qa").into();
+                }
+                if repairs || *action == "save" {
+                    job["saved"] = format!("{}/{name}-20261124-k3v9x2qa", rest.first().unwrap_or(&"")).into();
                 }
             }
         }
@@ -103,10 +110,19 @@ fn differences<'a>(world: &World, volume: &'a Volume, contents: bool) -> Vec<Vec
     volume.bricks.chunks(volume.set_size()).map(groups).filter(|groups| contents && groups.len() > 1).collect()
 }
 
+/// The bricks that are more than half of those with data, and agree.
+fn intact<'a, 'b>(groups: &'a [Vec<&'b BrickRef>]) -> &'a [&'b BrickRef] {
+    groups.iter().find(|group| 2 * group.len() > groups.iter().flatten().count()).map_or(&[], Vec::as_slice)
+}
+
 fn compare(world: &mut World, at: &NodeName, volume: &Volume, contents: bool) {
     let listed = |groups: &Vec<Vec<&BrickRef>>| {
         let hosts: Vec<Vec<_>> = groups.iter().map(|group| group.iter().map(|brick| &brick.host).collect()).collect();
-        json!({"path": "/example", "kind": "contents", "nodes": hosts})
+        let intact: Vec<_> = intact(groups).iter().map(|brick| &brick.host).collect();
+        let has_image = world.brick(&groups[0][0].uuid, &groups[0][0].path).is_some_and(|it| it.1.image.is_some());
+        let (path, ranges) =
+            if has_image { (SHARD, json!([[83_894_272, 83_898_368]])) } else { ("/example", json!([])) };
+        json!({"path": path, "kind": "contents", "nodes": hosts, "intact": intact, "imageRanges": ranges})
     };
     let differences: Vec<Value> = differences(world, volume, contents).iter().map(listed).collect();
     let firsts = volume.bricks.iter().step_by(volume.set_size()).filter_map(|it| world.brick(&it.uuid, &it.path));

@@ -15,6 +15,7 @@ from ..mounts import is_mounted
 from .check import record_check, replay_log
 from .claim import Holder, abandoned, lock_disk
 from .create import adjust, create
+from .extents import print_files
 from .filesystem import mount_points, release_image
 from .header import changed_header
 from .jobs import note_of, start_job
@@ -129,6 +130,7 @@ def dispatch(command: str = "", *arguments: str) -> int | None:
     commands: dict[str, Callable[[], int | None]] = {
         "agent": lambda: agent(volume),
         "outline": update_outlines,
+        "files": lambda: print_files(volume, rest),
         "start": lambda: start_job(volume, rest),
         "job": lambda: job(volume, *rest),
         "run": lambda: run_inside(volume, rest),

@@ -146,8 +146,8 @@ class NodeChecks:
         for file in sorted(Path("/var/lib/bricklayer/verify").glob("*/result")):
             volume, different = file.parent.name, read_json(file).get("different")
             if different:
-                repair = self.site.command(f"volume verify {volume} --repair")
-                yield Finding(f"contents {volume}", f"the replicas of volume {volume} differ; run {repair}")
+                listing = self.site.command(f"volume verify {volume} --last")
+                yield Finding(f"contents {volume}", f"the replicas of volume {volume} differ; run {listing}")
             elif different == 0:
                 yield fine(f"contents {volume}", f"the replicas of volume {volume} are equal")
 

@@ -26,7 +26,7 @@ def start(volume: str, arguments: Sequence[str]) -> None:
         if running == arguments:
             return
         if len(running) > 2:
-            sys.exit(f"a repair of volume {volume} is under way in {job_unit(volume)}")
+            sys.exit(f"volume {volume} is being saved or repaired in {job_unit(volume)}")
         systemctl("stop", job_unit(volume))
     # The volfiles have the password of the volume.
     volatile_folder(volume).mkdir(0o700, parents=True, exist_ok=True)
@@ -76,4 +76,4 @@ def main(action: str = "", volume: str = "", *arguments: str) -> None:
     elif action == "tick":
         tick()
     else:
-        sys.exit("usage: verify start VOLUME full|quick RATE [FOLDER HOST...] | schedule VOLUME PERIOD OFFSET RATE")
+        sys.exit("usage: verify start VOLUME full|quick RATE [ACTION FOLDER ...] | schedule VOLUME PERIOD OFFSET RATE")

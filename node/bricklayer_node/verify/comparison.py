@@ -39,6 +39,12 @@ class Mismatch(NamedTuple):
     """The offsets of the unreadable blocks before `offset`."""
     digests: Optional[dict[int, Hashable]] = None
     """For an unreadable file, what each replica has in the first readable block that differs."""
+    intact: frozenset[int] = frozenset()
+    """The replicas with data that are known to be right. `evidence.py` finds this and the next two."""
+    ranges: tuple[tuple[int, int], ...] = ()
+    """Where the contents differ."""
+    versions: Optional[dict[int, Hashable]] = None
+    """What each replica has in the whole file."""
 
     def groups(self) -> list[list[int]]:
         """The replicas that agree with each other. Those that have a missing name, or a read error, come first."""
@@ -62,7 +68,7 @@ def is_same_directory(entries: Sequence[Optional[Entry]]) -> bool:
 
 
 class Comparison:
-    def __init__(self, trees: Sequence[Tree], contents: bool, pace: Pace) -> None:
+    def __init__(self, trees: Sequence[Tree], contents: bool, pace: Pace, roots: Sequence[Names] = ((),)) -> None:
         self.trees, self.contents, self.pace = trees, contents, pace
         self.differences: list[Mismatch] = []
         self.different = self.busy = 0
@@ -71,7 +77,7 @@ class Comparison:
         self.unreadable: set[str] = set()
         """The hosts that have had a read error, even if a recheck has succeeded."""
         self._suspects: list[Mismatch] = []
-        self._roots: list[Names] = [()]
+        self._roots: list[Names] = list(roots)
 
     def run(self, require_settled: Callable[[], None]) -> None:
         """`require_settled` raises an exception while the replicas may differ for a known reason."""
@@ -109,10 +115,10 @@ class Comparison:
                     if not any(earlier.status(child) for earlier in self.trees[:position]):
                         yield child
         except OSError as error:
-            self._expect_change(path, error)
+            self.expect_change(path, error)
             self.busy += 1
 
-    def _expect_change(self, path: Names, error: OSError) -> None:
+    def expect_change(self, path: Names, error: OSError) -> None:
         if error.errno not in CHANGED:
             raise NoVerdict(f"{printable(path)} cannot be read on every brick: {error.strerror}") from error
 
@@ -121,7 +127,7 @@ class Comparison:
         try:
             return [tree.entry(path) for tree in self.trees]
         except OSError as error:
-            self._expect_change(path, error)
+            self.expect_change(path, error)
             return ()
 
     def _compare(
@@ -145,7 +151,7 @@ class Comparison:
         try:
             return self._compare_contents(path, found, offset, failed_blocks)
         except OSError as error:
-            self._expect_change(path, error)
+            self.expect_change(path, error)
             return Mismatch(path, "changing", {})
 
     def _compare_contents(
@@ -163,7 +169,7 @@ class Comparison:
                     stack.callback(os.close, files[at])
             for offset in chain((it for it in failed_before if it < size), data_blocks(files.values(), start, size)):
                 length = min(BLOCK, size - offset)
-                blocks = self._read_blocks(files, offset, length)
+                blocks = self.read_blocks(files, offset, length)
                 if None in blocks.values():
                     unreadable.update(at for at, block in blocks.items() if block is None)
                     if not digests:
@@ -184,7 +190,7 @@ class Comparison:
         values: dict[int, Hashable] = {at: at in unreadable for at in files}
         return Mismatch(path, "unreadable", values, entries, equal_until, (), tuple(failed_blocks), digests)
 
-    def _read_blocks(self, files: dict[int, int], offset: int, length: int) -> dict[int, Optional[bytes]]:
+    def read_blocks(self, files: dict[int, int], offset: int, length: int) -> dict[int, Optional[bytes]]:
         # Each block has to agree only once, so a file that is always being written can be compared too.
         for _ in range(3):
             self.pace.spend(length)

@@ -9,11 +9,14 @@ from pathlib import Path
 
 from ..commands import run, try_run
 from ..files import make_folder, read_json, replace_file
+from ..image.extents import mounted_root
 from .bricks import Brick, is_settled, mounted, read_sets, require_settled, uses_lockstep
 from .comparison import MOST_DIFFERENCES, Comparison, Mismatch
+from .evidence import examine
+from .inner_files import image_ranges, save_inner_files
 from .pace import Pace
 from .repair import UnrepairedFile, blame, remove_names, repairable, save_versions, unreadable_on_source
-from .tree import NoVerdict, printable
+from .tree import Names, NoVerdict, from_printable, printable
 
 MOST_LISTED = 100
 
@@ -28,6 +31,13 @@ def stored_folder(volume: str) -> Path:
 
 def volatile_folder(volume: str) -> Path:
     return Path(f"/run/bricklayer/verify-{volume}")
+
+
+def outside_bricks(folder: str) -> Path:
+    parent = Path(folder).resolve()
+    if any((it / ".glusterfs").is_dir() for it in (parent, *parent.parents)):
+        raise NoVerdict(f"{parent} is in a brick")
+    return parent
 
 
 class Job:
@@ -48,21 +58,26 @@ class Job:
 
     def run(self) -> None:
         try:
-            if len(self.arguments) > 2:
-                self._repair(Path(self.arguments[2]).resolve(), self.arguments[3:])
-            else:
+            action, folder, *rest = self.arguments[2:] or ("", "")
+            if not action:
                 self._verify()
+            elif action == "save":
+                self._save(outside_bricks(folder), list(map(from_printable, rest)))
+            else:
+                self._repair(outside_bricks(folder), rest, is_chosen=action == "overwrite")
             self.report(phase="done")
         except (NoVerdict, OSError) as error:
             print(f"no result: {error}")
             self.report(failure=str(error))
 
     @contextmanager
-    def _compared(self, bricks: Sequence[Brick], is_writable: bool = False) -> Iterator[Comparison]:
+    def _compared(
+        self, bricks: Sequence[Brick], is_writable: bool = False, roots: Sequence[Names] = ((),)
+    ) -> Iterator[Comparison]:
         self.report(phase="comparing")
         with ExitStack() as stack:
             trees = [stack.enter_context(mounted(it, volatile_folder(self.volume), is_writable)) for it in bricks]
-            comparison = Comparison(trees, self.contents, self.pace)
+            comparison = Comparison(trees, self.contents, self.pace, roots)
             comparison.run(lambda: require_settled(self.volume, trees))
             yield comparison
             self.unreadable |= comparison.unreadable
@@ -73,11 +88,11 @@ class Job:
         for bricks in read_sets(self.volume):
             with self._compared(bricks) as comparison:
                 different, busy = different + comparison.different, busy + comparison.busy
-            for difference in sorted(comparison.differences, key=lambda it: it.path):
-                path, hosts = printable(difference.path), [[bricks[at].host for at in it] for it in difference.groups()]
-                print(difference.kind, hosts, path)
-                if len(listed) < MOST_LISTED:
-                    listed.append({"path": path, "kind": difference.kind, "nodes": hosts})
+                for difference in sorted(comparison.differences, key=lambda it: it.path):
+                    hosts = [[bricks[at].host for at in it] for it in difference.groups()]
+                    print(difference.kind, hosts, printable(difference.path))
+                    if len(listed) < MOST_LISTED:
+                        listed.append({"nodes": hosts, **self._describe(comparison, difference)})
         result = {
             "formatVersion": 1,
             "ended": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()),
@@ -93,9 +108,31 @@ class Job:
         if self.contents:
             store(stored_folder(self.volume) / "last-full", json.dumps({"began": began}))
 
-    def _repair(self, parent: Path, own_hosts: Sequence[str]) -> None:
-        if any((folder / ".glusterfs").is_dir() for folder in (parent, *parent.parents)):
-            raise NoVerdict(f"{parent} is in a brick")
+    def _describe(self, comparison: Comparison, difference: Mismatch) -> dict[str, object]:
+        difference = examine(comparison, difference, contents=self.contents)
+        return {
+            "path": printable(difference.path),
+            "kind": difference.kind,
+            "intact": [comparison.trees[at].host for at in sorted(difference.intact)],
+            "imageRanges": image_ranges(comparison, difference),
+        }
+
+    def _save(self, parent: Path, paths: Sequence[Names]) -> None:
+        """Compares only these paths, and changes nothing on the bricks."""
+        for number, bricks in enumerate(read_sets(self.volume), 1):
+            with self._compared(bricks, roots=paths) as comparison:
+                # One of the paths can be in the directory of another.
+                unique = {it.path: it for it in comparison.differences}.values()
+                comparison.differences = [examine(comparison, it, contents=True) for it in unique]
+                if not unique:
+                    continue
+                folder = self._saved_folder(parent)
+                self.report(phase="saving", saved=str(folder))
+                save_versions(comparison, folder / f"set{number}", -1)
+                if root := mounted_root(self.volume):
+                    save_inner_files(comparison, root, folder / "image")
+
+    def _repair(self, parent: Path, own_hosts: Sequence[str], *, is_chosen: bool) -> None:
         for number, bricks in enumerate(read_sets(self.volume), 1):
             source = next((at for at, it in enumerate(bricks) if it.host in own_hosts and it.has_data), None)
             if source is None:
@@ -103,27 +140,31 @@ class Job:
             with self._compared(bricks, is_writable=True) as comparison:
                 if comparison.different > MOST_DIFFERENCES:
                     raise NoVerdict(f"more than {MOST_DIFFERENCES} files differ; replace the damaged brick instead")
+                comparison.differences = [examine(comparison, it, contents=True) for it in comparison.differences]
                 skipped = unreadable_on_source(comparison, source)
-                if not self._select(comparison, source, skipped):
+                if not self._select(comparison, source, skipped, is_chosen):
                     continue
                 folder = self._saved_folder(parent)
                 self.report(phase="saving", saved=str(folder))
                 skipped += save_versions(comparison, folder / f"set{number}", source)
                 run("sync", "--file-system", folder)
                 print(f"saved all readable versions of {comparison.different} files in {folder}")
-                differences = self._select(comparison, source, skipped)
+                differences = self._select(comparison, source, skipped, is_chosen)
                 require_settled(self.volume, comparison.trees)
                 self.report(phase="healing")
                 remove_names(comparison, differences, source)
                 blame(bricks, differences, source)
                 self._await_heal(comparison)
 
-    def _select(self, comparison: Comparison, source: int, skipped: Sequence[UnrepairedFile]) -> list[Mismatch]:
+    def _select(
+        self, comparison: Comparison, source: int, skipped: Sequence[UnrepairedFile], is_chosen: bool
+    ) -> list[Mismatch]:
         """Returns the differences to repair, and records a skipped file for the hint."""
         if skipped:
             example = max(skipped, key=lambda it: bool(it.readers))
             self.state["skipped"] = {"path": printable(example.path), "readers": example.readers}
-        return repairable(comparison.differences, source, comparison.unsettled + [it.difference for it in skipped])
+        excluded = comparison.unsettled + [it.difference for it in skipped]
+        return repairable(comparison.differences, source, excluded, is_chosen=is_chosen)
 
     def _saved_folder(self, parent: Path) -> Path:
         """Only root can enter it, because the copies lack the protection of their directories."""

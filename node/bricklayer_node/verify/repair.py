@@ -18,6 +18,7 @@ from .tree import Names, NoVerdict, Tree, printable
 
 OF_NAMES = ("missing", "type", "id", "target")
 """The kinds of differences that a heal of the directory repairs."""
+OF_DATA = ("size", "contents", "unreadable")
 HIGH = 0x10000
 """So high that no change under way can take a counter to zero."""
 
@@ -32,15 +33,23 @@ class UnrepairedFile(NamedTuple):
     """The hosts that can read their whole version."""
 
 
-def repairable(differences: Sequence[Mismatch], source: int, excluded: Sequence[Mismatch] = ()) -> list[Mismatch]:
-    """Leaves out the excluded files, and those for which most replicas agree against the source."""
+def repairable(
+    differences: Sequence[Mismatch], source: int, excluded: Sequence[Mismatch] = (), *, is_chosen: bool = True
+) -> list[Mismatch]:
+    """Leaves out the excluded files, and those for which the evidence is against the source.
+
+    Unless the user has chosen the source, it also leaves out those without evidence for it.
+    """
 
     def is_outvoted(difference: Mismatch) -> bool:
+        if difference.intact and source not in difference.intact:
+            return True
         if difference.kind == "unreadable":
             difference = difference._replace(values=difference.digests or {})
         return any(source not in group and 2 * len(group) > len(difference.values) for group in difference.groups())
 
     lost = [it for it in differences if it.kind != "extraLink" and is_outvoted(it)] + list(excluded)
+    lost += [it for it in differences if not is_chosen and source not in it.intact]
     # A heal of a directory covers all of its names.
     paths, directories = {it.path for it in lost}, {it.path[:-1] for it in lost if it.kind in OF_NAMES}
     kept = (it for it in differences if it.path not in paths)
@@ -110,6 +119,13 @@ def save(tree: Tree, path: Names, copies: Path, with_children: bool, pace: Pace)
     os.utime(copy, ns=(entry.times[0], entry.times[0]), follow_symlinks=False)
 
 
+def require_room(copy: Path) -> None:
+    disk = shutil.disk_usage(copy)
+    if disk.free < min(disk.total // 10, 2 << 30):
+        copy.unlink()
+        raise OSError(errno.ENOSPC, "the disk is nearly full; choose another with `--save-to`")
+
+
 def copy_contents(file: int, copy: Path, pace: Pace) -> bool:
     """Returns false after a read error, and leaves no partial copy."""
     with open(file, "rb", buffering=0) as original, copy.open("xb") as output:
@@ -118,10 +134,7 @@ def copy_contents(file: int, copy: Path, pace: Pace) -> bool:
                 copy.unlink()
                 return False
             pace.spend(len(block))
-            disk = shutil.disk_usage(copy)
-            if disk.free < min(disk.total // 10, 2 << 30):
-                copy.unlink()
-                raise OSError(errno.ENOSPC, "the disk is nearly full; choose another with `--save-to`")
+            require_room(copy)
             if block == bytes(len(block)):
                 output.seek(len(block), os.SEEK_CUR)
             else:
@@ -131,7 +144,10 @@ def copy_contents(file: int, copy: Path, pace: Pace) -> bool:
 
 
 def outdated(difference: Mismatch, source: int) -> list[int]:
-    return [at for at, value in difference.values.items() if value != difference.values[source]]
+    """A heal copies from any replica that is not blamed, so this includes those that differ only in a later block."""
+    versions = difference.versions if difference.versions and difference.kind in OF_DATA else {}
+    stale = {at for at, value in difference.values.items() if value != difference.values[source]}
+    return sorted(stale.union(at for at, version in versions.items() if version != versions[source]))
 
 
 def has_shared_name(comparison: Comparison, link: Mismatch) -> bool:
@@ -165,7 +181,7 @@ def blame(bricks: Sequence[Brick], differences: Sequence[Mismatch], source: int)
         if local.status(path) is None or difference.kind == "extraLink":
             continue
         # The counters are for data, metadata and entries. With the first, a directory is compared as a whole.
-        is_of_data = difference.kind in ("size", "contents", "unreadable")
+        is_of_data = difference.kind in OF_DATA
         counters = (HIGH, 0, HIGH) if is_of_name else (HIGH, 0, 0) if is_of_data else (0, HIGH, 0)
         place = local.locate(path)
         for at in outdated(difference, source):

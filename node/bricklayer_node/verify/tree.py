@@ -2,6 +2,7 @@
 
 import errno
 import os
+import re
 import stat
 from collections.abc import Iterator
 from typing import NamedTuple, Optional
@@ -43,6 +44,11 @@ def printable(path: Names) -> str:
         c if c.isprintable() and c != "\\" else "".join(f"\\x{b:02x}" for b in c.encode("utf-8", "surrogateescape"))
         for c in text
     )
+
+
+def from_printable(text: str) -> Names:
+    path = re.sub(rb"\\x([0-9a-f]{2})", lambda it: bytes([int(it[1], 16)]), os.fsencode(text))
+    return tuple(name for name in path.split(b"/") if name)
 
 
 class Tree:

@@ -1,10 +1,14 @@
 //! The program on the nodes, and its command lines. `README.md` describes them.
 
+use std::time::Duration;
+
+use crate::desired::resources::mount::IMAGE_PROGRAM;
 use crate::desired::sections::verify::{ReadRate, VerifySchedule};
-use crate::model::{Command, Program, Script, VolumeName, script};
+use crate::model::{Command, Output, Program, Query, ReadError, ReplicaDifference, Script, VolumeName, script};
 use crate::tools::node::installation::{Installation, OwnFile};
 use crate::tools::node::runtime::launcher;
 use crate::tools::node::{self, runtime};
+use crate::tools::succeeded;
 
 pub(crate) const FILE: &str = "/usr/local/lib/bricklayer/verify";
 const REMOVE: Script = script!("remove-verify", "remove-verify.sh");
@@ -24,10 +28,21 @@ pub(crate) fn install() -> [Command; 2] {
     [runtime::install(), node::write_program(FILE, LAUNCHER.text)]
 }
 
-/// Starts a job. For a repair, `repair` has the folder for the saved versions, and the host names of the node's bricks.
-pub(crate) fn start(volume: &VolumeName, is_quick: bool, rate: ReadRate, repair: &[String]) -> Command {
+/// Starts a job. `task` is empty for a comparison.
+pub(crate) fn start(volume: &VolumeName, is_quick: bool, rate: ReadRate, task: &[String]) -> Command {
     let args = ["start", volume.as_str(), if is_quick { "quick" } else { "full" }, &rate.bytes().to_string()];
-    Command::changes(Program::Tool(FILE), args.into_iter().chain(repair.iter().map(String::as_str)))
+    Command::changes(Program::Tool(FILE), args.into_iter().chain(task.iter().map(String::as_str)))
+}
+
+/// For each difference, the files of the image that it is in. `None` unless the node has the image mounted.
+pub(crate) fn image_files(volume: &VolumeName, all: &[ReplicaDifference]) -> Query<Option<Vec<Option<Vec<String>>>>> {
+    let ranges = all.iter().map(|it| serde_json::json!(it.image_ranges).to_string());
+    let args = ["files".to_owned(), volume.to_string()].into_iter().chain(ranges);
+    let read = |output: &Output| {
+        succeeded(output, "image")?;
+        serde_json::from_str(&output.stdout).map_err(|error| ReadError::Garbled(error.to_string()))
+    };
+    Query { command: Command::reads(Program::Tool(IMAGE_PROGRAM), args).within(Duration::from_secs(120)), read }
 }
 
 /// A schedule as the node stores it.

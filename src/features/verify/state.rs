@@ -46,8 +46,6 @@ pub(crate) struct VerifyJob {
 #[derive(Clone, Debug, Deserialize)]
 pub(crate) struct UnrepairedFile {
     pub(crate) path: String,
-    /// The nodes that can read their whole version.
-    pub(crate) readers: Vec<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
@@ -73,13 +71,10 @@ impl VerifyState {
             Observed::Unknown(why) => return Err(why),
         };
         let of_result = state.result.iter_mut().flatten().flat_map(|result| {
-            let groups = result.differences.iter_mut().flat_map(|difference| &mut difference.nodes);
+            let groups = result.differences.iter_mut().flat_map(|it| it.nodes.iter_mut().chain([&mut it.intact]));
             groups.flatten().chain(&mut result.unreadable)
         });
-        let of_job = state
-            .job
-            .iter_mut()
-            .flat_map(|job| job.skipped.iter_mut().flat_map(|file| &mut file.readers).chain(&mut job.unreadable));
+        let of_job = state.job.iter_mut().flat_map(|job| &mut job.unreadable);
         for host in of_result.chain(of_job) {
             if let Some(node) = cx.spec.nodes.keys().find(|node| cx.spec.is_called(node, host)) {
                 *host = node.to_string();

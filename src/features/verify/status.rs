@@ -23,9 +23,8 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
         let verify = |flag| cx.intent.arguments.command(format_args!("volume verify {name}{flag}"));
         match &state.result {
             Some(Ok(result)) if result.different > 0 => degraded.push(format!(
-                "the replicas of volume {name} differ; `{}` lists the files, and `{}` saves and repairs them",
-                verify(" --last"),
-                verify(" --repair")
+                "the replicas of volume {name} differ; `{}` lists the files, and shows the next step",
+                verify(" --last")
             )),
             Some(Err(why)) => {
                 degraded.push(format!("the last comparison of volume {name} {why}: run `{}`", verify("")));

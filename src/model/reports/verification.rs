@@ -14,7 +14,7 @@ pub struct VerifyReport {
     pub cluster: ClusterName,
     /// The name of the volume.
     pub volume: VolumeName,
-    /// Where `--repair` has saved the versions that differed: `NODE:PATH`. Null if it has saved none.
+    /// Where `--save` or `--repair` has saved the versions that differed: `NODE:PATH`. Null if it has saved none.
     pub saved: Option<String>,
     /// The comparison. With `--repair`, it is the one after the repair.
     pub verification: Verification,
@@ -55,6 +55,16 @@ pub struct ReplicaDifference {
     /// The nodes, in groups that agree. For `missing` and `extraLink`, the first group has the name. For
     /// `unreadable`, the first group cannot read the file.
     pub nodes: Vec<Vec<String>>,
+    /// The nodes whose version is known to be right: most replicas agree with it, or the others cannot be read.
+    /// Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub intact: Vec<String>,
+    /// For a shard of an image, the first byte and the end of each range of its file system that differs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub image_ranges: Vec<[u64; 2]>,
+    /// The files of the image in these ranges. Only `volume verify` looks for them, and only in a mounted image.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub image_files: Option<Vec<String>>,
 }
 
 /// How replicas differ.

@@ -166,7 +166,7 @@ fn faults_of_disks_backups_replicas_and_certificates_get_past_a_node_without_acc
     lab.sh("node02", "rm /glvol00/filler");
     lab.sh("node01", "systemctl restart bricklayer-certificates.timer");
     lab.wait_until("node01", &is_valid_for_a_year);
-    cluster.run("volume verify data00 --repair").exits(0);
+    cluster.run("volume verify data00 --repair --from node01").exits(0);
     inbox.read_until(&["are equal", "backup nightly works", "less than 90% full", "is valid until", "all clear"]);
     cluster.run("plan").exits(0);
     cluster.run(&format!("service relocate {SERVICE} --yes")).exits(0);

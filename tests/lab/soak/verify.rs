@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use super::power::TunedCluster;
 use crate::lab::harness::{Lab, Release};
-use crate::lab::timing::failover::SERVICE;
+use crate::lab::timing::failover::{SERVICE, VIP};
 use crate::lab::timing::lockstep::cluster::Cluster;
+use crate::lab::timing::lockstep::with_image::deploy_with_image;
 
 const FILES: &str = "mkdir -p s/lost && cd s && ln -s new link && for name in new rot owner lost/file; do \
                      echo good >$name; done && sync new rot owner lost/file";
@@ -20,8 +21,11 @@ fn assert_repaired(lab: &Lab, source: &str, damaged: &str) {
         let found = lab.sh(node, "cd /glvol00/brick/s && echo * $(cat new rot lost/file) $(stat -c %u owner)");
         assert_eq!(found.trim(), "link lost new owner rot good good good 0");
     }
-    let saved =
-        format!("cd /var/lib/bricklayer/saved/*/set1 && echo $(cat {source}*/s/rot {damaged}*/s/rot */s/older)");
+    let files = format!("*/set1/{source}*/s/rot */set1/{damaged}*/s/rot */set1/*/s/older");
+    let saved = format!(
+        "cd /var/lib/bricklayer/saved && echo $(for it in '{}'; do cat $it | uniq; done)",
+        files.replace(' ', "' '")
+    );
     assert_eq!(lab.sh(source, &saved).trim(), "good evil good");
 }
 
@@ -40,7 +44,8 @@ fn replicas_in_lockstep_are_compared_and_repaired_beside_a_database() {
     lab.sh(active, "cd /glvol00/brick/s && ln new old");
     verify(&[]).exits(2).prints("5 differences").prints(&format!("only on {active}, as a hard link"));
     lab.bricklayer(&["status", spec]).exits(2).prints("the replicas of volume data00 differ");
-    verify(&["--repair"]).exits(0).prints("no differences");
+    verify(&["--repair"]).exits(2).prints("5 differences");
+    verify(&["--repair", "--from", active]).exits(0).prints("no differences");
     assert_repaired(lab, active, standby);
 
     lab.sh(active, "echo evil >/glvol00/brick/s/rot");
@@ -53,6 +58,36 @@ fn replicas_in_lockstep_are_compared_and_repaired_beside_a_database() {
     lab.sh(active, "/usr/local/lib/bricklayer/verify start data00 full 100000");
     lab.bricklayer(&["service", "relocate", SERVICE, spec]).exits(0);
     lab.sh(active, "systemctl is-active bricklayer-compare-data00 && ! grep -qs ' /gldata00 ' /proc/[0-9]*/mounts");
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_corrupt_page_in_an_image_is_named_and_never_replaces_the_good_one() {
+    let cluster = deploy_with_image(&[]);
+    let Cluster { lab, spec } = &cluster;
+    let verify = |flags: &[&str]| lab.bricklayer(&[&["volume", "verify", "data00", spec], flags].concat());
+    let (good, damaged) = cluster.active_and_standby();
+    lab.wait_until_within(Duration::from_secs(300), "node01", HAS_RESULT);
+    lab.psql(VIP, "CREATE TABLE precious AS SELECT 'only' || 'here' AS word");
+    lab.psql(VIP, "VACUUM FREEZE precious");
+    let file = lab.psql(VIP, "SELECT current_setting('data_directory') || '/' || pg_relation_filepath('precious')");
+    let file = file.trim();
+    lab.psql(VIP, "CHECKPOINT");
+    let spoil = format!(
+        "set -e; at=$(($(xfs_bmap {file} | sed -n '2s/.*: \\([0-9]*\\)\\.\\..*/\\1/p') * 512 + 8184)); \
+         dd of=$(echo /glvol00/brick/.shard/*.$((at / 16777216 + 1))) bs=1 seek=$((at % 16777216)) conv=notrunc,fsync <<EOF\ngarbage\nEOF"
+    );
+    lab.bricklayer(&["service", "relocate", SERVICE, "--to", damaged, spec]).exits(0);
+    lab.sh(damaged, &spoil);
+
+    verify(&[]).exits(2).prints(&format!("in {file}")).prints("--save");
+    verify(&["--repair"]).exits(2).prints("nothing shows which version is right");
+    verify(&["--save"]).exits(2).prints(&format!("{damaged}:/var/lib/bricklayer/saved/data00-"));
+    let copy = |node| format!("/var/lib/bricklayer/saved/*/image/{node}*{file}");
+    lab.sh(damaged, &format!("grep -q onlyhere {} && grep -q garbage {}", copy(good), copy(damaged)));
+    verify(&["--repair", "--from", good]).exits(0).prints("no differences");
+    lab.bricklayer(&["service", "restart", SERVICE, spec]).exits(0);
+    assert_eq!(lab.psql(VIP, "SELECT word FROM precious").trim(), "onlyhere");
 }
 
 #[test]
@@ -100,7 +135,7 @@ fn compare_three_bricks(shape: &str) {
     let lab = Lab::up(&nodes);
     let bricks = nodes.map(|node| format!("{node}:/glvol00/brick")).join(", ");
     let write = |keys| lab.spec(&nodes, &format!("volumes: {{data00: {{{shape}, bricks: [{bricks}], {keys}}}}}\n"));
-    let spec = write("verify: {schedule: weekly}");
+    let spec = write("");
     let verify = |flags: &[&str]| lab.bricklayer(&[&["volume", "verify", "data00", &spec], flags].concat());
     lab.apply(&spec).exits(0);
     lab.sh("node02", &format!("mount -t glusterfs localhost:data00 /mnt && cd /mnt && {FILES}"));
@@ -120,7 +155,13 @@ fn compare_three_bricks(shape: &str) {
     lab.gluster("volume heal data00 enable");
     lab.apply(&spec).exits(0);
 
-    verify(&["--repair", "--from", "node02"]).exits(0);
+    // An arbiter has no contents, so it is evidence only for the other three differences.
+    if shape.contains("arbiter") {
+        verify(&["--repair"]).exits(2).prints("1 difference");
+        verify(&["--repair", "--from", "node02"]).exits(0);
+    } else {
+        verify(&["--repair"]).exits(0);
+    }
     assert_repaired(&lab, "node02", "node01");
     lab.bricklayer(&["status", "-v", &spec]).exits(0).prints("no differences");
     lab.bricklayer(&["apply", "--yes", "--allow", "disruptive,destructive", &write("state: absent")]).exits(0);

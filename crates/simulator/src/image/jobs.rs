@@ -27,8 +27,13 @@ pub(super) fn line(world: &World, at: &NodeName, volume: &str) -> Option<String>
     (!failure.is_empty()).then(|| format!("failure\t{failure}"))
 }
 
-/// Simulates `image start VOLUME TASK ARGUMENT...`.
+/// Simulates `image start VOLUME TASK ARGUMENT...` and `image files VOLUME RANGES...`.
 pub(crate) fn start(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    if let ["files", volume, ranges @ ..] = call.args {
+        let root = world.nodes[at].mount_point(&format!("{}{volume}", super::DEVICES));
+        let files = root.map(|root| vec![[format!("{root}/example")]; ranges.len()]);
+        return crate::program::printed(format!("{}\n", serde_json::json!(files)));
+    }
     let ["start", volume, task @ ..] = call.args else { return failed(2, "usage: image mount VOLUME DIRECTORY\n") };
     if line(world, at, volume).is_some_and(|line| line.starts_with("job")) {
         return failed(75, format!("another job for the image on volume {volume} is still running\n"));

@@ -12,17 +12,16 @@ use crate::cli::cluster::session::{OpenCluster, open};
 use crate::cli::cluster::specs::single_spec;
 use crate::cli::commands::completions;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat};
+use crate::desired::Volume;
 use crate::desired::sections::verify::ReadRate;
-use crate::desired::{Brick, Volume};
 use crate::features::verify::program;
-use crate::features::verify::state::{UnrepairedFile, VerifyJob, VerifyPhase, VerifyState, comparing_node};
+use crate::features::verify::state::{VerifyJob, VerifyPhase, VerifyState, comparing_node};
 use crate::model::{
-    AbsPath, ChangeOutcome, Next, NodeName, ReplicaDifference, ReplicaDifferenceKind, Verdict, VerifyReport,
-    VolumeName, human_size,
+    AbsPath, ChangeOutcome, Next, NodeName, ReplicaDifference, ReplicaDifferenceKind, Verdict, Verification,
+    VerifyReport, VolumeName, human_size,
 };
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
-use crate::observed::pacemaker::PacemakerState;
 use crate::run::cluster::Cluster;
 use crate::run::deadline::TimeLimit;
 use crate::run::direct::DirectCommands;
@@ -36,13 +35,16 @@ const POLLS_PER_LINE: u64 = 10;
 #[command(after_long_help = "\
 Examples:
   bricklayer volume verify data00
-  bricklayer volume verify data00 --repair --from node02
+  bricklayer volume verify data00 --save
+  bricklayer volume verify data00 --repair
 
 Exit codes:
   0  No difference was found
   1  Error, or no result, as during a heal
   2  The replicas differ, or the command was interrupted or has timed out")]
 #[command(mut_arg("timeout", time_limit("none", "Stop waiting for a comparison or repair after this time")))]
+#[command(group = clap::ArgGroup::new("saves").args(["save", "repair"]))]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub struct VerifyArgs {
     /// The name of the volume
     #[arg(value_name = "NAME", add = ArgValueCandidates::new(completions::volumes))]
@@ -54,16 +56,19 @@ pub struct VerifyArgs {
     #[arg(long, value_name = "SIZE")]
     rate: Option<ReadRate>,
     /// Only show the last result
-    #[arg(long, conflicts_with_all = ["quick", "rate", "repair"])]
+    #[arg(long, conflicts_with_all = ["quick", "rate", "save", "repair"])]
     last: bool,
-    /// Save all versions of the files that differ, make the replicas equal, and compare them again
+    /// Copy each replica's version of the files that differ to a node, and change nothing
+    #[arg(long)]
+    save: bool,
+    /// Save all versions, repair the files whose right version is known, and compare the replicas again
     #[arg(long)]
     repair: bool,
-    /// The node whose versions stay in the volume. By default the node of the volume's service
+    /// The node whose versions stay if nothing shows which are right
     #[arg(long, value_name = "NODE", requires = "repair", add = ArgValueCandidates::new(completions::nodes))]
     from: Option<String>,
-    /// The folder for the saved versions, on that node
-    #[arg(long, value_name = "FOLDER", requires = "repair", default_value = "/var/lib/bricklayer/saved")]
+    /// The folder for the saved versions, on a node
+    #[arg(long, value_name = "FOLDER", requires = "saves", default_value = "/var/lib/bricklayer/saved")]
     save_to: String,
     #[command(flatten)]
     options: ChangeArgs,
@@ -93,84 +98,139 @@ impl VerifyCommand<'_> {
         let Self { args, cluster, name, .. } = *self;
         let node = comparing_node(self.volume);
         let node = node.ok_or_else(|| CliError::new(format!("volume {name} has no replicas to compare")))?;
-        let last = self.state(node).await?;
-        let repair = if args.repair { Some(self.repair_job().await?) } else { None };
+        let folder = AbsPath::as_typed(&args.save_to).map_err(CliError::new)?.to_string();
+        let mut state = self.state(node).await?;
+        let chosen = match &args.from {
+            Some(typed) => Some(cluster.query(|cx| self.source(cx, typed)).await?),
+            None => None,
+        };
+        let repair = match &chosen {
+            Some((source, _)) => format!("the files that differ with their versions on {source}"),
+            None => "the versions that are known to be wrong".to_owned(),
+        };
         if args.options.dry_run && !args.last {
-            let repair = repair.map(|(source, _)| format!("save the files that differ, and repair them from {source}"));
-            let actions = repair.into_iter().chain([format!("compare the replicas of volume {name} on {node}")]);
-            return print_actions(&args.options, ui, cluster, actions.collect());
+            let saves = (args.save || args.repair).then(|| "save all versions of the files that differ".to_owned());
+            let compares = (!args.save).then(|| format!("compare the replicas of volume {name} on {node}"));
+            let actions = [saves, args.repair.then(|| format!("replace {repair}")), compares];
+            return print_actions(&args.options, ui, cluster, actions.into_iter().flatten().collect());
         }
-        let (mut saved, mut skipped, mut unreadable) = (None, None, Vec::new());
-        if let Some((source, words)) = repair {
-            let question = format!("Replace the files that differ with their versions on {source}?");
-            if !args.options.confirm_on_terminal(ui, &question)? {
-                return Ok(declined(ui));
-            }
-            let Some(state) = self.job(ui, &source, &words).await? else {
-                return self.timed_out(ui, &format!("the repair continues on {source}"), "");
+        if args.repair && !args.options.confirm_on_terminal(ui, &format!("Replace {repair}?"))? {
+            return Ok(declined(ui));
+        }
+        let known = state.result.iter().flatten().flat_map(|it| &it.differences);
+        let has_work = known.clone().any(|it| args.save || (args.repair && !it.intact.is_empty()));
+        if !args.last && !has_work && chosen.is_none() {
+            let Some(fresh) = self.job(ui, node, &[]).await? else {
+                return self.timed_out(ui, &format!("the comparison continues on {node}"), " --last");
             };
-            if let Some(job) = state.job {
-                saved = job.saved.map(|folder| format!("{source}:{folder}"));
-                (skipped, unreadable) = (job.skipped, job.unreadable);
-            }
+            state = fresh;
         }
-        let state = if args.last {
-            Some(last)
-        } else {
-            self.job(ui, node, &[]).await.map_err(|it| with_saved(it, saved.as_deref()))?
+        let mut job = None;
+        if let Some((source, task)) = self.task(node, &state, chosen, folder).await? {
+            let Some(ended) = self.job(ui, &source, &task).await? else {
+                return self.timed_out(ui, &format!("the job continues on {source}"), " --last");
+            };
+            job = ended.job.map(|it| VerifyJob { saved: it.saved.map(|folder| format!("{source}:{folder}")), ..it });
+        }
+        if let Some(VerifyJob { saved, .. }) = job.as_ref().filter(|_| args.repair) {
+            let Some(fresh) = self.job(ui, node, &[]).await.map_err(|it| with_saved(it, saved.as_deref()))? else {
+                let saved = saved.as_ref().map(|it| format!(", and the old versions are in {it}")).unwrap_or_default();
+                return self.timed_out(ui, &format!("the comparison continues on {node}{saved}"), " --last");
+            };
+            state = fresh;
+        }
+        self.report(ui, self.result(&state)?, job.as_ref()).await
+    }
+
+    fn result(&self, state: &VerifyState) -> Result<Verification, CliError> {
+        state.result.clone().unwrap_or(Err("does not exist")).map_err(|why| {
+            let hint = format!("run {}", self.again(""));
+            CliError::new(format!("the last comparison of volume {} {why}", self.name)).hint(hint)
+        })
+    }
+
+    /// The node that saves or repairs files, and the arguments of its job.
+    async fn task(
+        &self,
+        comparing: &NodeName,
+        state: &VerifyState,
+        chosen: Option<(NodeName, Vec<String>)>,
+        folder: String,
+    ) -> Result<Option<(NodeName, Vec<String>)>, CliError> {
+        let task = |action: &str, (node, words)| Some((node, [vec![action.to_owned(), folder], words].concat()));
+        if let Some(chosen) = chosen {
+            return Ok(task("overwrite", chosen));
+        }
+        let mut differences = self.result(state)?.differences;
+        if self.args.save && !differences.is_empty() {
+            let node = self.name_image_files(&mut differences).await.unwrap_or_else(|| comparing.clone());
+            return Ok(task("save", (node, differences.into_iter().map(|it| it.path).collect())));
+        }
+        let intact: Vec<&String> = differences.iter().flat_map(|it| &it.intact).collect();
+        match intact.iter().rev().max_by_key(|node| intact.iter().filter(|other| other == node).count()) {
+            Some(node) if self.args.repair => Ok(task("repair", self.cluster.query(|cx| self.source(cx, node)).await?)),
+            _ => Ok(None),
+        }
+    }
+
+    /// Returns the node that has the image mounted, if differences are in an image.
+    async fn name_image_files(&self, differences: &mut [ReplicaDifference]) -> Option<NodeName> {
+        differences.iter().find(|it| !it.image_ranges.is_empty())?;
+        let query = program::image_files(self.name, differences);
+        let find = |cx: &PlanContext<'_>| {
+            let answers: Vec<_> = cx.spec.nodes.keys().map(|node| (node, cx.query(node, &query))).collect();
+            answers.into_iter().find_map(|(node, files)| Some((node.clone(), files.known()?.clone()?)))
         };
-        let Some(state) = state else {
-            let saved = saved.map(|saved| format!(", and the old versions are in {saved}")).unwrap_or_default();
-            return self.timed_out(ui, &format!("the comparison continues on {node}{saved}"), " --last");
-        };
-        let mut verification = state.result.unwrap_or(Err("does not exist")).map_err(|why| {
-            CliError::new(format!("the last comparison of volume {name} {why}")).hint(format!("run {}", self.again("")))
-        })?;
+        let (node, files) = self.cluster.query(find).await?;
+        for (difference, files) in differences.iter_mut().zip(files).filter(|(it, _)| !it.image_ranges.is_empty()) {
+            difference.image_files = files;
+        }
+        Some(node)
+    }
+
+    async fn report(&self, ui: &mut Ui, mut result: Verification, job: Option<&VerifyJob>) -> Result<Exit, CliError> {
         // The comparison after a repair no longer finds the read errors that were repaired.
-        verification.unreadable.append(&mut unreadable);
-        verification.unreadable.sort();
-        verification.unreadable.dedup();
-        let report = VerifyReport { cluster: cluster.name().clone(), volume: name.clone(), saved, verification };
-        ui.data(&match args.options.output {
-            OutputFormat::Json => Document::new(&report, cluster.label()).text(),
+        result.unreadable.extend(job.iter().flat_map(|it| &it.unreadable).cloned());
+        result.unreadable.sort();
+        result.unreadable.dedup();
+        self.name_image_files(&mut result.differences).await;
+        let (cluster, saved) = (self.cluster.name().clone(), job.and_then(|it| it.saved.clone()));
+        let report = VerifyReport { cluster, volume: self.name.clone(), saved, verification: result };
+        ui.data(&match self.args.options.output {
+            OutputFormat::Json => Document::new(&report, self.cluster.label()).text(),
             OutputFormat::Human => verification::report(&report, ui.data_style()),
         })?;
         if report.verification.different == 0 {
             return Ok(Exit::Success);
         }
-        if !args.repair {
-            skipped = self.predict_skipped(&report.verification.differences).await;
-        }
-        ui.hint(&self.hint(skipped.as_ref()));
+        ui.hint(&self.hint(&report.verification.differences, job));
         Ok(Exit::Differs)
     }
 
-    /// The first file, if a repair without `--from` would skip all files because of read errors.
-    async fn predict_skipped(&self, differences: &[ReplicaDifference]) -> Option<UnrepairedFile> {
-        if differences.iter().any(|it| it.kind != ReplicaDifferenceKind::Unreadable) {
-            return None;
+    /// It never names a node for `--from`, because only the user can make that choice.
+    fn hint(&self, differences: &[ReplicaDifference], job: Option<&VerifyJob>) -> String {
+        let is_lost = |it: &&ReplicaDifference| it.kind == ReplicaDifferenceKind::Unreadable && it.nodes.len() == 1;
+        let skipped = job.and_then(|it| it.skipped.as_ref());
+        if skipped.is_none() && differences.iter().any(|it| !it.intact.is_empty()) {
+            return format!("to repair the files whose right version is known, run {}", self.again(" --repair"));
         }
-        let readers = |difference: &ReplicaDifference| difference.nodes.get(1).cloned().unwrap_or_default();
-        let source = self.cluster.query(|cx| self.source(cx)).await;
-        if source.is_ok_and(|(source, _)| differences.iter().flat_map(readers).any(|node| node == source.as_str())) {
-            return None;
+        if let Some(lost) = differences.iter().find(is_lost).filter(|_| differences.iter().all(|it| is_lost(&it))) {
+            return format!("no node can read all of {}; restore it from a backup", lost.path);
         }
-        let file = differences.iter().find(|it| it.nodes.len() > 1).or_else(|| differences.first())?;
-        Some(UnrepairedFile { path: file.path.clone(), readers: readers(file) })
-    }
-
-    fn hint(&self, skipped: Option<&UnrepairedFile>) -> String {
-        match skipped.map(|file| (&file.path, file.readers.first())) {
-            Some((path, Some(node))) => {
-                let command = self.again(&format!(" --repair --from {node}"));
-                format!("{node} can read all of {path}; to repair it from there, run {command}")
+        let save = self.again(" --save");
+        match skipped {
+            Some(file) => {
+                format!("{} is not repaired, because of a read error; to copy the rest, run {save}", file.path)
             }
-            Some((path, None)) => format!("no node can read all of {path}; restore it from a backup"),
-            None if self.args.repair => {
-                "repeat the repair without `--quick`; if two replicas agree, name one of their nodes with `--from`"
+            None if self.args.save && job.is_some_and(|it| it.saved.is_some()) => {
+                "check the saved versions; then repair with `--repair --from` and the node whose versions are right"
                     .to_owned()
             }
-            None => format!("to save all versions and make the replicas equal, run {}", self.again(" --repair")),
+            None if self.args.save => format!("these files no longer differ; to be sure, run {}", self.again("")),
+            None if self.args.from.is_some() => {
+                "repeat the repair without `--quick`: it changes one property of a file at a time".to_owned()
+            }
+            None => format!("nothing shows which version is right; to get a copy of each, run {save}"),
         }
     }
 
@@ -180,45 +240,29 @@ impl VerifyCommand<'_> {
         print_outcome(&self.args.options, ui, self.cluster, &outcome)
     }
 
-    /// The node that makes the repair, and the arguments of its job.
-    async fn repair_job(&self) -> Result<(NodeName, Vec<String>), CliError> {
-        let folder = AbsPath::as_typed(&self.args.save_to).map_err(CliError::new)?;
-        let (source, hosts) = self.cluster.query(|cx| self.source(cx)).await?;
-        Ok((source, [vec![folder.to_string()], hosts].concat()))
-    }
-
     /// The node whose replica stays, and the host names of its bricks.
-    fn source(&self, cx: &PlanContext<'_>) -> Result<(NodeName, Vec<String>), CliError> {
+    fn source(&self, cx: &PlanContext<'_>, typed: &str) -> Result<(NodeName, Vec<String>), CliError> {
         let Self { name, volume, .. } = *self;
-        let chosen = match &self.args.from {
-            Some(typed) => Some(find_by_name("node", typed, cx.spec.nodes.keys())?.to_string()),
-            None => cx.spec.present_services().find_map(|(service, desired)| {
-                desired.volumes(cx.spec).find(|(other, _)| *other == name)?;
-                PacemakerState::observed(cx).known()?.state.owner(service.as_str()).map(str::to_owned)
-            }),
-        };
+        let node = find_by_name("node", typed, cx.spec.nodes.keys())?;
         let gluster = GlusterState::observed(cx);
         let copies = volume.set_size() - usize::from(volume.arbiter.is_some());
         let with_data = gluster.bricks(name, volume).chunks(volume.set_size()).flat_map(|set| set.iter().take(copies));
-        let own: Vec<&Brick> = with_data.filter(|brick| Some(brick.node.as_str()) == chosen.as_deref()).collect();
-        let Some(first) = own.first() else {
-            let message = match chosen {
-                Some(node) => format!("{node} has no data of volume {name}"),
-                None => format!("no running service shows which replica of volume {name} is in use"),
-            };
-            let example = self.again(&format!(" --repair --from {}", volume.bricks[0].node));
-            return Err(CliError::new(message).hint(format!("choose the replica that stays, as in {example}")));
-        };
-        Ok((first.node.clone(), own.iter().map(|brick| gluster.host(cx.spec, name, brick)).collect()))
+        let own = with_data.filter(|brick| brick.node == *node);
+        let hosts: Vec<String> = own.map(|brick| gluster.host(cx.spec, name, brick)).collect();
+        if hosts.is_empty() {
+            let hint = format!("to list the replicas that differ, run {}", self.again(" --last"));
+            return Err(CliError::new(format!("{node} has no data of volume {name}")).hint(hint));
+        }
+        Ok((node.clone(), hosts))
     }
 
     /// Starts a job, and prints its progress until it has succeeded. Returns `None` at the time limit.
-    async fn job(&self, ui: &mut Ui, node: &NodeName, repair: &[String]) -> Result<Option<VerifyState>, CliError> {
+    async fn job(&self, ui: &mut Ui, node: &NodeName, task: &[String]) -> Result<Option<VerifyState>, CliError> {
         let rate = self.args.rate.or(self.volume.verify_schedule().and_then(|it| it.rate)).unwrap_or_default();
         let journal = self.cluster.journal()?;
         let reconciler = self.cluster.reconciler(&journal, TimeLimit::Fixed(Duration::ZERO), self.interrupt.stop());
         let mut commands = DirectCommands::new(&reconciler, &format!("volume/{}/verify", self.name));
-        let start = program::start(self.name, self.args.quick, rate, repair);
+        let start = program::start(self.name, self.args.quick, rate, task);
         let started = async {
             for command in &program::install() {
                 commands.run(node, command).await?;
@@ -228,7 +272,11 @@ impl VerifyCommand<'_> {
         let started = started.await;
         commands.release().await;
         started.map_err(|error| self.no_result(&error))?;
-        let task = if repair.is_empty() { "comparing the replicas on" } else { "repairing the replicas from" };
+        let task = match task {
+            [] => "comparing the replicas on",
+            _ if self.args.save => "saving the versions on",
+            _ => "repairing the replicas from",
+        };
         ui.message(&format!("{task} {node}, which continues after Ctrl-C\n"));
         let deadline = reconciler.transport.now() + self.args.options.timeout.duration();
         let mut polls = 0;
@@ -271,7 +319,7 @@ impl VerifyCommand<'_> {
 
 fn with_saved(error: CliError, saved: Option<&str>) -> CliError {
     match saved {
-        Some(saved) => error.hint(format!("the versions from before the repair are in {saved}")),
+        Some(saved) => error.hint(format!("the versions that differed are saved in {saved}")),
         None => error,
     }
 }
