@@ -410,14 +410,87 @@ fn the_files_of_a_database_are_verified_only_if_it_was_stopped() {
     };
     apply("");
     cluster.run("status -v", 0, &["volume data of service db has no backup", "`volume: data`"]);
-    apply(BACKUP);
+    apply(&BACKUP.replace("db,", "db, stop: false,"));
     cluster.run("backup run nightly", 0, &[]);
-    cluster.run("backup verify nightly", 1, &["is not verified", "`stop: true`"]);
+    cluster.run("backup verify nightly", 1, &["is not verified", "remove `stop: false`"]);
     apply(&BACKUP.replace("db,", "db, stop: true,"));
     cluster.run("backup verify nightly", 1, &["make a new backup"]);
     cluster.run("backup run nightly", 0, &[]);
     cluster.run("status -v", 0, &["never"]);
     cluster.run("backup verify nightly", 0, &[]);
+}
+
+const SETTINGS: &str = "/etc/bricklayer/backups/nightly/backup.settings";
+
+impl Quickstart {
+    fn settings(&self) -> String {
+        self.world()["nodes"]["node01"]["files"][SETTINGS]["text"].as_str().unwrap().to_owned()
+    }
+
+    /// Makes the settings those of a release without these keys.
+    fn forget_settings(&self, keys: &[&str]) {
+        self.change(|world| {
+            for node in ["node01", "node02"] {
+                let text = &mut world["nodes"][node]["files"][SETTINGS]["text"];
+                let lines = text.as_str().unwrap().split_inclusive('\n');
+                *text = lines.filter(|line| !keys.iter().any(|it| line.starts_with(it))).collect::<String>().into();
+            }
+        });
+    }
+}
+
+#[test]
+fn a_backup_stops_a_container_by_default_but_a_deployed_one_only_if_that_is_allowed() {
+    let cluster = Quickstart(tempfile::tempdir().unwrap());
+    cluster.set_password("first");
+    let container = "container: {name: vault, image: docker.io/vaultwarden/server:1, volumes: ['/srv/db/v:/data']}";
+    let spec = format!(
+        "{}- {container}\n{BACKUP}",
+        include_str!("../specs/quickstart.yaml").split_once("- postgresql").unwrap().0
+    );
+    fs::write(cluster.0.path().join("c.yaml"), spec).unwrap();
+    cluster.run("apply --yes", 0, &[]);
+    assert!(cluster.settings().contains("\nstop="));
+    cluster.forget_settings(&["stop=", "verify_"]);
+    cluster.run("apply --yes", 3, &["stop service db", "--allow disruptive", "`stop: false`"]);
+    assert!(!cluster.settings().contains("\nstop=") && cluster.settings().contains("\nverify_period=604800\n"));
+    cluster.run("apply --yes --allow disruptive", 0, &[]);
+    assert!(cluster.settings().contains("\nstop="));
+    cluster.run("simulate pass 5m", 0, &[]);
+    assert!(!cluster.run("status -v", 0, &["nightly yes"]).contains("never"));
+    cluster.run("plan", 0, &["no changes"]);
+}
+
+#[test]
+fn a_repository_on_the_disk_of_a_node_is_refused_unless_the_spec_allows_it() {
+    let cluster = Quickstart::deploy("");
+    let unmount = |nodes: &[&str]| {
+        cluster.change(|world| {
+            let mut backups = world["backups"].take();
+            if backups.is_null() {
+                backups = serde_json::json!({"repositories": {}, "restores": {}, "areUnreachable": false});
+            }
+            backups["unmounted"] = nodes.into();
+            world["backups"] = backups;
+        });
+    };
+    let (apply, refusal) =
+        ("apply --yes --allow disruptive", ["/mnt/nas is on a disk of node02", "allowLocalRepository"]);
+    unmount(&["node02"]);
+    cluster.write(BACKUP).run(apply, 3, &refusal);
+    assert!(cluster.world()["nodes"]["node01"]["files"][SETTINGS].is_null());
+    unmount(&[]);
+    cluster.run(apply, 0, &[]);
+    unmount(&["node01", "node02"]);
+    cluster.run("backup run nightly", 1, &["/mnt/nas is on a disk of this node"]);
+
+    // The backups of an earlier release go on until the user decides.
+    cluster.forget_settings(&["remote="]);
+    cluster.run(apply, 3, &refusal);
+    cluster.run("backup run nightly", 0, &[]);
+    cluster.run("status", 2, &["its repository is on a disk of node01"]);
+    cluster.write(&BACKUP.replace("db,", "db, allowLocalRepository: true,")).run(apply, 0, &[]);
+    assert!(!cluster.run("status", 0, &[]).contains("on a disk"));
 }
 
 const WIKI: &str = "\

@@ -25,10 +25,10 @@ class Ticks(BackupTest):
     def test_files_that_a_power_cut_has_emptied_count_as_missing(self):
         source = self.node("files", entry(0), verify_period=DAY)
         expected = self.query(source)
-        self.assertEqual(self.started_task(source), "verify")
+        self.assertEqual(self.started_task(source), "verify scheduled")
         for name in ("verified", "failed-repository", "failed-backup", "failed-verify", "restore", "found"):
             (self.state / name).write_text("")
-        self.assertEqual((self.query(source), self.started_task(source)), (expected, "verify"))
+        self.assertEqual((self.query(source), self.started_task(source)), (expected, "verify scheduled"))
 
     def test_the_original_database_stops_its_backups_when_a_rehearsal_writes_to_its_repository(self):
         source = self.node("database", entry(2, "0000000A"))

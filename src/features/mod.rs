@@ -234,6 +234,7 @@ impl Roles for PlanRoles {
             &Encryption,
             &Watchdogs,
             &StorageAddresses,
+            &Backups,
             &Images,
             &Accounts,
             &FilesOfPrograms,

@@ -63,7 +63,7 @@ fn undeclared(ServiceResource { service_name, resource, .. }: &ServiceResource<'
 
 /// The backups that copy the files of a database while it runs, each with a message and a hint.
 fn live_copies(spec: &Spec) -> impl Iterator<Item = (&BackupName, String, &'static str)> {
-    Job::all(spec).filter(Job::copies_live_database).flat_map(move |job| {
+    Job::all(spec).filter(|job| job.desired.stop == Some(false) && job.has_database_files()).flat_map(move |job| {
         let (name, hint) = (job.name, job.advice_for_database());
         databases_on(spec, &job.mount.volume).map(move |entry| {
             let program = match entry.resource {
@@ -83,7 +83,8 @@ mod tests {
     use crate::simulation::migration::spec;
 
     fn findings(resource: &str) -> String {
-        let backup = "backups: {nightly: {service: db, password: {env: PW}, repository: {directory: /nas}}}";
+        let backup =
+            "backups: {nightly: {service: db, stop: false, password: {env: PW}, repository: {directory: /nas}}}";
         validate(&(spec("replica: 3 | 1a 2a 3a", &format!("{{mount: data}}, {{{resource}}}")) + backup))
     }
 
@@ -108,7 +109,8 @@ mod tests {
         ] {
             let spec = spec("replica: 3 | 1a 2a 3a", &format!("{{{resource}}}"))
                 .replace("path: /data", &format!("path: {path}"));
-            let backup = "backups: {nightly: {volume: data, password: {env: PW}, repository: {directory: /nas}}}";
+            let backup =
+                "backups: {nightly: {volume: data, stop: false, password: {env: PW}, repository: {directory: /nas}}}";
             assert_eq!(validate(&(spec + backup)).contains("copies the files of"), is_copied, "{resource}");
         }
     }

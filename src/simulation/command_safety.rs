@@ -14,6 +14,7 @@ const SAFE_PROGRAMS: &[&str] = &[
     "adopt-peer",
     // It refuses to run beside glusterd.
     "rewrite-store",
+    "remove-verify",
     "release-hold",
     "hold-daemons",
     "heal-now",
@@ -107,6 +108,7 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
         }
         ("systemctl", ["disable", "sbd.service"])
         | ("/usr/local/lib/bricklayer/backup", [_, "configure" | "create"] | [_, "start", _, "stage", _])
+        | ("/usr/local/lib/bricklayer/verify", ["schedule", ..])
         | ("sbd", ["configure" | "load", ..]) => Risk::Safe,
         ("systemctl", [verb, ..]) if ["stop", "restart", "disable", "kill"].contains(verb) => Risk::Disruptive,
         (

@@ -143,6 +143,6 @@ fn replicas_are_compared_weekly_unless_the_spec_says_never() {
     cluster.run("simulate pass 6m", 0, "");
     cluster.run("simulate corrupt b", 0, "");
     cluster.run("status -v", 0, "no differences");
-    cluster.run("simulate pass 7d", 0, "");
+    cluster.run("simulate pass 168h", 0, "");
     cluster.run("status", 2, "the replicas of volume v differ");
 }

@@ -110,6 +110,7 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         "query-image" => image::scripts::query,
         "sync-shards" if has("e2fsprogs") => image::scripts::sync_shards,
         "query-expiry" => backups::query_expiry,
+        "query-directory" => backups::query_directory,
         "query-verify" => verify::query,
         "remove-verify" => verify::remove,
         "lease" => lease::lease,

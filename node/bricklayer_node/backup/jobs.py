@@ -42,6 +42,10 @@ def start_job(source: Source, job: str, task: str, *arguments: str) -> None:
         interrupt_jobs(source)
     elif task == "finish":
         stop_jobs(backup)
+    elif exists(backup.run / "testing"):
+        # A scheduled test can take hours, and is repeated later.
+        (backup.run / "testing").unlink(missing_ok=True)
+        units.stop(backup.service)
     units.start_transient(backup.job_unit(job), [PROGRAM, backup.name, "job", job, task, *arguments])
 
 

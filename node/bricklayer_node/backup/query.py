@@ -61,7 +61,7 @@ def query(source: Source, job: str = "") -> Iterator[tuple[object, ...]]:
     lines = lines_of(catalog.text)
     yield from ((line,) for line in lines if not line.startswith(("now\t", "backup\t")))
     yield from [(line,) for line in lines if line.startswith("backup\t")][-1:]
-    yield from stored_rows(backup, "failed-repository", "failed-backup", "failed-verify", "verified")
+    yield from stored_rows(backup, "failed-repository", "failed-backup", "failed-verify", "verified", "partly-tested")
     if backup.is_mounted():
         yield ("mounted",)
         # A connection to the database costs more than all the rest, and only a job that is still to start needs it.

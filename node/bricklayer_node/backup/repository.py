@@ -17,7 +17,7 @@ from ..commands import as_user, succeeds, within
 from ..files import read_text, replace_file
 from ..mounts import is_mounted
 from .settings import Backup
-from .system import BackupError, exists, lines_of
+from .system import MIB, BackupError, TooLargeError, exists, lines_of, need_space
 
 TEMPLATES = Path(__file__).with_name("units")
 SSH_CONFIG = """HostName {host}
@@ -48,12 +48,36 @@ class Repository(ABC):
         # pgBackRest supports SFTP only since version 2.46, so sshfs mounts a repository on an SSH host.
         self.mount_unit, self.mount_point = backup.mount_unit, f"{backup.run}.repository"
         self.location = (self.mount_point if self.type == "ssh" else self.base) + self.values["below"]
+        self.is_throttled = False
+        # How much a test may read. 0 is no limit.
+        self.most_test_bytes = 0
 
     @abstractmethod
     def config_text(self) -> str: ...
 
     @abstractmethod
     def create(self) -> None: ...
+
+    @abstractmethod
+    def check_data(self, part: int, parts: int) -> None:
+        """Reads the stored data, or a part of it, and fails if a checksum is wrong. It needs no room for a copy."""
+
+    def throttle(self) -> None:
+        """For a scheduled test."""
+        self.is_throttled = True
+
+    def need_restore_room(self, folder: Path, size: int, *, is_test: bool) -> None:
+        """A test leaves so much free that the node keeps working, and reports no full disk."""
+        if not is_test:
+            return need_space(folder, size)
+        disk = shutil.disk_usage(folder)
+        needed, spare = size + size // 10 + 128 * MIB, max(disk.free - (disk.used + disk.free) * 15 // 100, 0)
+        if needed > spare:
+            sizes = f"needs {needed // MIB} MiB in {self.values['scratch']}, which can spare {spare // MIB} MiB"
+            raise TooLargeError(f"a copy {sizes}; set `scratch` to a directory with more room", size)
+        if 0 < self.most_test_bytes < size:
+            raise TooLargeError("that would delay the next backup; `backup verify` restores it", size)
+        return None
 
     def trim_cache(self) -> None:
         """Runs every minute, unless a job runs."""
@@ -81,6 +105,8 @@ class Repository(ABC):
             raise BackupError(f"{self.host} cannot be reached")
         if self.type == "directory" and not os.path.isdir(self.base):
             raise BackupError(f"the directory {self.base} does not exist")
+        if self.values["remote"] and self.is_local():
+            raise BackupError(f"{self.base} is on a disk of this node: mount the share there")
 
     def is_local(self) -> bool:
         return self.type == "directory" and succeeds("df", "-l", "--", self.base)

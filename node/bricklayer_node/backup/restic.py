@@ -21,6 +21,8 @@ from .system import MIB, BackupError, exists, lines_of, remove
 
 RESERVE_MIB = 32
 BATCH = 10_000
+# The bytes per second that a scheduled test reads.
+TEST_RATE = 50 * MIB
 
 
 def tags_of(snapshot: Any) -> dict[str, str]:
@@ -65,7 +67,7 @@ class Restic(Repository):
         return "".join(f"export {name}={shlex.quote(value)}\n" for name, value in variables.items()) + function
 
     def stage(self, *arguments: Word, errors: IO[bytes] | None = None, folder: Path | None = None) -> Stage:
-        command: list[Word] = ["restic"]
+        command: list[Word] = ["restic", *([f"--limit-download={TEST_RATE >> 10}"] if self.is_throttled else [])]
         environment = dict(os.environ, RESTIC_PROGRESS_FPS="0.5", TZ="UTC")
         if arguments[:1] == ("mount",) and not shutil.which("fusermount"):
             environment["PATH"] = f"{self.lend_fusermount()}:{environment.get('PATH', os.defpath)}"
@@ -100,6 +102,14 @@ class Restic(Repository):
 
     def create(self) -> None:
         self.logged("the repository cannot be created", "init")
+
+    def throttle(self) -> None:
+        """No backup runs during a test, so that may take half of the time between two."""
+        super().throttle()
+        self.most_test_bytes = TEST_RATE * max(self.backup.schedule.period, 3600) // 2
+
+    def check_data(self, part: int, parts: int) -> None:
+        self.logged("the repository is damaged", "check", "--no-lock", f"--read-data-subset={part}/{parts}")
 
     def locking(self, failure: str, *arguments: Word) -> None:
         """With its working directory on the volume, restic is ended before that is unmounted."""

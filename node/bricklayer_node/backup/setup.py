@@ -69,6 +69,7 @@ def configure(source: Source) -> None:
 
 def create_repository(source: Source) -> None:
     make_folder(source.backup.run)
+    source.repository.need_access()
     source.repository.make_folder()
     source.repository.create()
     refresh_catalog(source.backup)

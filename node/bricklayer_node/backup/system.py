@@ -15,6 +15,14 @@ class BackupError(Exception):
     """Its text is for the user."""
 
 
+class TooLargeError(BackupError):
+    """A test does not restore a backup of this size."""
+
+    def __init__(self, reason: str, size: int) -> None:
+        super().__init__(reason)
+        self.size = size
+
+
 # The failures of a node or a repository, as opposed to those of this program.
 EXPECTED = (BackupError, OSError)
 # `Path.exists` would raise an error on a mount that has lost its bricks.

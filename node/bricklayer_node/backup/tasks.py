@@ -6,11 +6,12 @@ from contextlib import suppress
 from .. import units
 from ..files import locked, read_text
 from . import restore
-from .catalog import Catalog, UnusableError, find_target, refresh_catalog
+from .catalog import Catalog, find_target, refresh_catalog
 from .phases import need_whole, phase
 from .settings import VOLATILE, Backup, checksum_line
 from .source import Source
 from .system import EXPECTED, BackupError, exists, now, record, remove
+from .trial import verify
 
 
 def expire(source: Source, *, makes_room: bool, time: int = 0) -> None:
@@ -56,32 +57,6 @@ def back_up(source: Source, kind: str = "", time: str = "0") -> str:
     return f"backup {last.label} is complete"
 
 
-def verify(source: Source) -> str:
-    backup, target = source.backup, find_target(source.backup, "latest")
-    try:
-        verdict = source.verify(backup.scratch / "verify", target)
-    except UnusableError as error:
-        with suppress(*EXPECTED):
-            record_damage(source, target.catalog, error)
-        raise
-    refresh_catalog(backup)
-    record(backup.state / "tested", now())
-    if not target.candidates[0].is_live():
-        record(backup.state / "verified", now())
-    return verdict
-
-
-def record_damage(source: Source, tested: Catalog, error: UnusableError) -> None:
-    """The repository records it, so that no node expires the good backups."""
-    backup = source.backup
-    if "no space left on device" in (read_text(backup.log) + error.server_log).lower():
-        return
-    # If the list has changed, another node may have removed or repacked what the test has missed.
-    if tested.entries == refresh_catalog(backup).entries:
-        source.mark(error.entry, "failed")
-        refresh_catalog(backup)
-
-
 def remove_copy(backup: Backup) -> None:
     units.stop(backup.copy_unit("beside"))
     remove(backup.scratch / "beside")
@@ -94,7 +69,7 @@ def run_task(source: Source, task: str, *arguments: str) -> object:
     if task == "backup":
         return back_up(source, *arguments)
     if task == "verify":
-        return verify(source)
+        return verify(source, is_scheduled=bool(arguments))
     if task in ("beside", "clean"):
         remove_copy(backup)
     if task == "beside":

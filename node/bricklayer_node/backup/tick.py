@@ -7,13 +7,14 @@ from contextlib import ExitStack, suppress
 
 from ..files import age_of, locked, read_text
 from .catalog import Catalog, refresh_catalog
-from .jobs import attempt
+from .jobs import attempt, tidy_up
 from .phases import copy_phase, is_whole
 from .source import Activity, Source
-from .system import EXPECTED, BackupError, now, record
+from .system import EXPECTED, BackupError, exists, now, record
 
 RETRY_SECONDS = 600
 FULL_BACKUP = ("backup", "full")
+SCHEDULED_TEST = ("verify", "scheduled")
 
 
 def due_task(source: Source, catalog: Catalog, activity: Activity) -> tuple[str, ...]:
@@ -35,19 +36,38 @@ def due_task(source: Source, catalog: Catalog, activity: Activity) -> tuple[str,
         return () if source.is_taken() else ("backup",)
     if backup.verification and not delay and not last.is_damaged():
         tested = int(read_text(backup.state / "tested") or read_text(backup.state / "verified") or 0)
-        if catalog.good or tested < backup.verification.last_time(now()):
-            return ("verify",)
+        if (catalog.good and tested <= last.ended) or tested < backup.verification.last_time(now()):
+            return SCHEDULED_TEST
     return ()
 
 
 def has_just_failed(source: Source, task: str) -> bool:
-    failure = read_text(source.backup.state / f"failed-{task}")
-    return bool(failure) and now() - int(failure.partition("\t")[0]) < RETRY_SECONDS
+    """A test that fails after hours must not run all the time, so it pauses for four times as long."""
+    state = source.backup.state
+    failed = int(read_text(state / f"failed-{task}").partition("\t")[0] or 0)
+    duration = int(read_text(state / "test-seconds") or 0) if task == "verify" else 0
+    return now() - failed < max(RETRY_SECONDS, 4 * duration)
+
+
+def attempt_test(source: Source) -> tuple[bool, str]:
+    """A node runs one at a time, because each counts on the free space that it has found."""
+    backup, began = source.backup, now()
+    with suppress(BlockingIOError), locked(backup.run.with_name(":test"), waits=False):
+        record(backup.run / "testing", began)
+        result = attempt(source, *SCHEDULED_TEST)
+        (backup.run / "testing").unlink(missing_ok=True)
+        record(backup.state / "test-seconds", now() - began)
+        return result
+    return True, ""
 
 
 def run_due_task(source: Source) -> None:
     backup = source.backup
     backup.step("reading the repository")
+    # A reboot or a job can have interrupted a test.
+    if exists(backup.run / "testing") or exists(backup.scratch / "verify"):
+        (backup.run / "testing").unlink(missing_ok=True)
+        tidy_up(source, releases=False)
     source.repository.trim_cache()
     # The node that has stopped the service can have crashed.
     if backup.is_mounted():
@@ -66,7 +86,7 @@ def run_due_task(source: Source) -> None:
     activity = source.activity() if catalog.is_ready else None
     task = due_task(source, catalog, activity) if activity else ()
     if task and not has_just_failed(source, task[0]):
-        has_succeeded, said = attempt(source, *task)
+        has_succeeded, said = attempt_test(source) if task == SCHEDULED_TEST else attempt(source, *task)
         if not has_succeeded:
             raise BackupError(said)
 

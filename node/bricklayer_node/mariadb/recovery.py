@@ -74,7 +74,7 @@ class Recovery:
         remove(self.folder)
         install_folder(self.folder, 0o711)
         install_folder(self.data, 0o700, "mysql")
-        need_space(self.folder, int(self.entry.size))
+        self.restic.need_restore_room(self.folder, int(self.entry.size), is_test=self.is_test)
         # This file of the backup names the plugins and the keys for its encryption and compression.
         prepare = [f"--defaults-file={self.data}/backup-my.cnf", "--prepare", f"--target-dir={self.data}"]
         prepare += ["--innodb-use-native-aio=OFF"]

@@ -75,3 +75,5 @@ class BackupReport:
             yield Finding(key, f"backup {self.name} may be unusable: {reason}; {self.hint('verify')}")
         elif self.time("now") - self.time("verified") < EXPECTED_SECONDS:
             yield fine(key, f"backup {self.name} has passed its verification")
+        elif self.time("now") - self.time("partly-tested") < EXPECTED_SECONDS:
+            yield fine(key, f"backup {self.name}: {self.rows['partly-tested'][-1]}")

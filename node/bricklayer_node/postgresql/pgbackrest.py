@@ -85,6 +85,14 @@ class Backrest(Repository):
         if self.start(*arguments).wait():
             raise BackupError(f"{failure}: {self.error()}")
 
+    def check_data(self, part: int, parts: int) -> None:
+        """It reads all backups and the archive, and exits with 0 also if it finds damage."""
+        self.logged("the repository cannot be read", "verify", "--output=text", "--verbose", "--process-max=1")
+        log = read_text(self.backup.log)
+        if not re.search(r"^status: ok$", log, re.MULTILINE):
+            first = re.search(r"(invalid (checksum|size|result)|file missing) '?\S+", log)
+            raise BackupError(f"the repository is damaged: {first[0] if first else 'see `pgbackrest verify`'}")
+
     def queued(self, failure: str, *arguments: Word) -> None:
         """For a command that waits for the archive. It waits while the queue moves."""
         child = self.start("--archive-timeout=86400", *arguments)

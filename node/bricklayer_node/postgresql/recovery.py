@@ -7,7 +7,7 @@ from pathlib import Path
 
 from ..backup.catalog import Target, UnusableError
 from ..backup.retention import Entry
-from ..backup.system import BackupError, exists, install_folder, lines_of, names_in, need_space, now, record, remove
+from ..backup.system import BackupError, exists, install_folder, lines_of, names_in, now, record, remove
 from ..commands import run
 from ..files import sync
 from .copy import CopyServer
@@ -79,10 +79,12 @@ class Recovery:
             remove(data)
         is_continued = exists(data)
         (data / "postmaster.pid").unlink(missing_ok=True)
-        need_space(folder, max(int(entry.size) - int(run("du", "-sb", "--", folder).split()[0]), 0))
+        missing = max(int(entry.size) - int(run("du", "-sb", "--", folder).split()[0]), 0)
+        self.backrest.need_restore_room(folder, missing, is_test=self.is_test)
         # By default, pgBackRest 2.55 refuses a backup from which the highest timeline does not descend.
         options = [f"--set={entry.label}", "--target-timeline=current", "--delta", f"--pg1-path={data}"]
         options += [f"--tablespace-map-all={folder}/tablespaces"]
+        options += ["--process-max=1"] if self.backrest.is_throttled else []
         try:
             self.backrest.logged(f"backup {entry.label} cannot be restored", "restore", *options)
         except BackupError as error:

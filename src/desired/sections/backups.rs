@@ -7,7 +7,7 @@ use serde::de::{self, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::retention::Retention;
-use super::schedule::{self, BackupSchedule};
+use super::schedule::{BackupSchedule, CheckSchedule};
 use crate::model::{AbsPath, Address, InvalidValue, RepositoryPath, SecretRef, ServiceName, VolumeName};
 
 /// An encrypted backup of a service or a volume. pgBackRest backs up a database, and archives its changes at least
@@ -45,19 +45,23 @@ pub struct Backup {
     /// `--allow destructive`.
     #[serde(default)]
     pub keep: Retention,
-    /// When to test a restore, as `bricklayer backup verify` does: `weekly`. The default is `never`.
-    #[serde(default, deserialize_with = "schedule::or_never", skip_serializing_if = "Option::is_none")]
-    pub verify: Option<BackupSchedule>,
+    /// When to test a restore, as `bricklayer backup verify` does: `monthly`, or `never`. The default is `weekly`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub verify: Option<CheckSchedule>,
     /// For files, a command that runs before each backup: `mariadb-dump -A --single-transaction >dump.sql`. Bash runs
     /// it as root, in the folder of the mount. If it fails, so does the backup. Plans show it, so leave out passwords.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub before: Option<String>,
     /// For files, whether each backup stops the programs of the service: `true`. They are down while it saves what has
-    /// changed since a first pass. The default is `true` for a service with `compose`, whose containers can have databases.
+    /// changed since a first pass. The default is `true` for `compose`. Without `before`, it is also `true` if a
+    /// `container` or a database writes to the volume.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stop: Option<bool>,
     /// Where the backups are stored. Each backup has the folder `CLUSTER/NAME` there.
     pub repository: BackupRepository,
+    /// Whether a `directory` may be on a disk of the nodes, where the backups are lost with a node. The default is `false`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub allow_local_repository: bool,
     /// A reference to the password that encrypts the backups: `{file: ./backup.password}`. It cannot be changed later.
     /// Keep a copy outside the cluster, because nothing can be restored without it.
     pub password: SecretRef,
@@ -270,6 +274,11 @@ pub(crate) struct BackupSecret<'a> {
 }
 
 impl Backup {
+    /// When the nodes test a restore.
+    pub(crate) fn verify_schedule(&self) -> Option<BackupSchedule> {
+        self.verify.clone().map_or_else(|| Some(BackupSchedule::weekly()), |it| it.0)
+    }
+
     pub(crate) fn secrets(&self) -> Vec<BackupSecret<'_>> {
         let line = |file, keys, reference| BackupSecret { file, keys, reference, is_one_line: true };
         let mut all = vec![line("password", &["password"], &self.password)];

@@ -2,8 +2,7 @@
 
 use jiff::{Span, SpanRelativeTo};
 use schemars::JsonSchema;
-use serde::de::Error;
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 
 const HOUR: u32 = 3600;
 const DAY: u32 = 24 * HOUR;
@@ -122,12 +121,6 @@ impl From<CheckSchedule> for String {
     fn from(schedule: CheckSchedule) -> Self {
         schedule.0.map_or_else(|| "never".to_owned(), String::from)
     }
-}
-
-/// Reads a schedule, or `never`.
-pub(super) fn or_never<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<BackupSchedule>, D::Error> {
-    let text = Option::<String>::deserialize(deserializer)?.filter(|text| !text.eq_ignore_ascii_case("never"));
-    text.map(BackupSchedule::try_from).transpose().map_err(D::Error::custom)
 }
 
 impl From<BackupSchedule> for String {

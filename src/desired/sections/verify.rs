@@ -72,8 +72,7 @@ impl JsonSchema for VerifySetting {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct VerifySchedule {
-    /// When a comparison begins. One that was missed, or had no result, is repeated. The default is `weekly`.
-    #[serde(default = "BackupSchedule::weekly")]
+    /// When a comparison begins. One that was missed, or had no result, is repeated.
     pub schedule: BackupSchedule,
     /// How much it reads from each brick per second, at most. The default is `50MB`.
     #[serde(default, skip_serializing_if = "Option::is_none")]

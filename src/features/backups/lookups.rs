@@ -96,7 +96,7 @@ impl<'a> Job<'a> {
     }
 
     /// Whether the files include those of a database that is not of a type with its own backups.
-    pub(super) fn has_database_files(&self) -> bool {
+    pub(crate) fn has_database_files(&self) -> bool {
         self.database.is_none() && databases_on(self.spec, &self.mount.volume).next().is_some()
     }
 
@@ -122,7 +122,7 @@ impl<'a> Job<'a> {
     /// How to get a backup from which the database on the volume can be restored.
     pub(crate) fn advice_for_database(&self) -> &'static str {
         if self.first_program().is_some() && self.other_services().next().is_none() {
-            "add `stop: true` to the backup, or rely only on a dump that its `before` writes"
+            "remove `stop: false` from the backup, or rely only on a dump that its `before` writes"
         } else {
             "rely only on a dump that `before` of the backup writes"
         }
@@ -134,9 +134,28 @@ impl<'a> Job<'a> {
 
     /// Whether each backup stops the programs of the service.
     pub(crate) fn stops(&self) -> bool {
+        let can_stop = || self.first_program().is_some() && self.other_services().next().is_none();
+        self.desired.stop.unwrap_or_else(|| self.has_compose() || (self.should_stop() && can_stop()))
+    }
+
+    pub(super) fn has_compose(&self) -> bool {
         let is_compose = |it: &Resource| matches!(it, Resource::Compose(_));
-        let has_compose = || self.service.is_some_and(|(_, service)| service.resources.iter().any(is_compose));
-        self.desired.stop.unwrap_or_else(|| self.database.is_none() && has_compose())
+        self.database.is_none() && self.service.is_some_and(|(_, service)| service.resources.iter().any(is_compose))
+    }
+
+    /// Whether a copy may not restore unless the programs stop, and the spec makes no choice. Any image can have a database.
+    pub(super) fn should_stop(&self) -> bool {
+        let mounts = || self.spec.mounts.values().filter(|mount| mount.volume == self.mount.volume);
+        let writes = |resource: &Resource| {
+            let Resource::Container(container) = resource else { return false };
+            let is_writable = |entry: &&String| !entry.split([':', ',']).skip(2).any(|option| option == "ro");
+            let sources = container.volumes.iter().filter(is_writable).filter_map(|it| it.split(':').next());
+            let mut places = sources.chain(container.options.iter().flat_map(|it| it.split([':', '=', ','])));
+            places.any(|place| mounts().any(|mount| Path::new(place).starts_with(mount.path.as_str())))
+        };
+        let has_container = || self.spec.present_services().any(|(_, service)| service.resources.iter().any(writes));
+        let is_open = self.database.is_none() && self.desired.stop.is_none() && self.desired.before.is_none();
+        is_open && (self.has_database_files() || has_container())
     }
 
     /// The id of the first resource behind the mount. To stop it stops all programs that can use the files.

@@ -148,7 +148,8 @@ fn fates(job: &Job<'_>, keep: Retention) -> Query<Vec<(Timestamp, BackupFate)>> 
         };
         output.stdout.lines().map(read_line).collect()
     };
-    let numbers = numbers(keep).into_iter().chain([job.desired.verify.is_some().into()]).map(|it| it.to_string());
+    let numbers =
+        numbers(keep).into_iter().chain([job.desired.verify_schedule().is_some().into()]).map(|it| it.to_string());
     let command = Command::reads(Program::Script(QUERY), [job.name.to_string()].into_iter().chain(numbers));
     Query { command: command.with_input(RETENTION), read }
 }

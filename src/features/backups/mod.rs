@@ -3,6 +3,7 @@
 //! One program on the nodes does the work, also while bricklayer does not run. The planner installs it, and requests
 //! start its jobs.
 
+mod directory;
 mod lookups;
 mod losses;
 mod mount_users;
@@ -24,9 +25,10 @@ mod tests;
 
 use crate::desired::Spec;
 use crate::desired::roles::{Packages, SpecRules};
-use crate::model::{Chapter, Findings, NodeName, Status};
+use crate::model::{Chapter, Findings, NodeName, Status, Step};
 use crate::observed::PlanContext;
 use crate::plan::planner::{Assessment, Planner};
+use crate::plan::roles::ClusterCheck;
 use crate::report::roles::{Chapters, StatusPart};
 use crate::tools::node::NodeFacts;
 
@@ -55,6 +57,12 @@ impl Packages for Backups {
 impl Planner for Backups {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         planner::assess(cx, found);
+    }
+}
+
+impl ClusterCheck for Backups {
+    fn obstacles(&self, cx: &PlanContext<'_>) -> Vec<Step> {
+        directory::obstacles(cx)
     }
 }
 

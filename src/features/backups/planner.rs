@@ -2,7 +2,7 @@
 
 use super::lookups::Job;
 use super::state::{self, BackupState};
-use super::{losses, program, settings};
+use super::{directory, losses, program, settings};
 use crate::desired::{conditions, database};
 use crate::model::{
     BackupName, Cause, Condition, Difference, Next, NodeName, Observed, Place, RestoreTarget, Sentence, Step, Subject,
@@ -10,6 +10,7 @@ use crate::model::{
 };
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
+use crate::plan::new_default::NewDefault;
 use crate::plan::planner::{Assessment, POLL};
 use crate::plan::{agent_secrets, files};
 use crate::tools::node;
@@ -22,8 +23,19 @@ pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     }
     for job in &jobs {
         let state = BackupState::observed(cx, job, None);
+        let is_stop_waiting = announce_stop(cx, job, found) && !cx.intent.takes_new_defaults();
         for (node, report) in &state.by_node {
-            let inputs = install(cx, job, node, found);
+            let mut omitted = Vec::from_iter((is_stop_waiting && !stops_on(cx, job, node)).then_some("stop"));
+            if let Some(refusal) = directory::refusal(cx, job, node) {
+                if directory::settings_in_use(cx, job, node).is_none() {
+                    found.add_step(refusal.provides(configured(job, node)));
+                    continue;
+                }
+                // Until the user decides, backups on the node's own disk are better than none.
+                found.add_step(refusal);
+                omitted.push("remote");
+            }
+            let inputs = install(cx, job, node, &omitted, found);
             let is_current = inputs.iter().all(|input| found.met.contains(input));
             match report {
                 Observed::Known(report) if is_current && report.is_configured => {
@@ -52,14 +64,40 @@ fn configured(job: &Job<'_>, node: &NodeName) -> Condition {
     Subject::on(SubjectKind::Backup, job.name, node).is(SubjectState::Configured)
 }
 
+fn stops_on(cx: &PlanContext<'_>, job: &Job<'_>, node: &NodeName) -> bool {
+    settings::installed(cx, job, node).is_some_and(|text| !settings::value(&text, "stop").is_empty())
+}
+
+/// Returns whether a default would make a deployed backup begin to stop its service.
+fn announce_stop(cx: &PlanContext<'_>, job: &Job<'_>, found: &mut Assessment) -> bool {
+    let runs_live = |node: &&NodeName| settings::installed(cx, job, node).is_some() && !stops_on(cx, job, node);
+    let is_new = job.should_stop() && job.stops() && !job.has_compose() && job.nodes.iter().any(runs_live);
+    let Some((service, _)) = job.service.filter(|_| is_new) else { return false };
+    let default = NewDefault {
+        subject: job.subject(),
+        key: "stop",
+        change: format!("make backup {} stop service {service}, so that its files restore", job.name),
+        impact: "the service is down while each backup saves the last changes".to_owned(),
+        keep: "add `stop: false` to the backup".to_owned(),
+    };
+    default.announce(cx, found);
+    true
+}
+
 /// Plans the files from which `node` configures the backup, and returns the conditions for that.
-fn install(cx: &PlanContext<'_>, job: &Job<'_>, node: &NodeName, found: &mut Assessment) -> Vec<Condition> {
+fn install(
+    cx: &PlanContext<'_>,
+    job: &Job<'_>,
+    node: &NodeName,
+    omitted: &[&str],
+    found: &mut Assessment,
+) -> Vec<Condition> {
     let mut inputs = vec![conditions::file_written(program::FILE, node)];
     for (path, text) in settings::further_files(job) {
         files::ensure_text(cx, (&path, node), &text, node::write, found);
         inputs.push(conditions::file_written(&path, node));
     }
-    let (path, text) = (settings::path(job.name), settings::text(job, node));
+    let (path, text) = (settings::path(job.name), settings::text(job, node, omitted));
     let seen = cx.query(node, &node::text_of(&path));
     if let Some(mut step) = files::compare((&path, node), &seen, &text, node::write, found) {
         if let Some(old) = seen.known().and_then(Option::as_deref) {
@@ -67,7 +105,10 @@ fn install(cx: &PlanContext<'_>, job: &Job<'_>, node: &NodeName, found: &mut Ass
             step = inputs.iter().cloned().fold(step, Step::requires);
             step = losses::explain(cx, job, step, [old, &text], &mut found.findings);
         }
-        if seen.known().is_some_and(|old| settings::value(old.as_deref().unwrap_or_default(), "stop").is_empty()) {
+        if seen.known().is_some_and(|old| old.is_none() || job.has_compose())
+            && !stops_on(cx, job, node)
+            && !omitted.contains(&"stop")
+        {
             losses::warn_of_stops(job, &mut found.findings);
         }
         found.add_step(step);

@@ -25,10 +25,12 @@ pub(crate) struct NodeReport {
     pub(crate) damage: Option<BackupDamage>,
     /// The backups that a new repository has beyond `keep`.
     pub(crate) surplus: Option<u64>,
-    pub(crate) repository_failure: Option<JobFailure>,
-    pub(crate) backup_failure: Option<JobFailure>,
-    pub(crate) verify_failure: Option<JobFailure>,
+    pub(crate) repository_failure: Option<JobNote>,
+    pub(crate) backup_failure: Option<JobNote>,
+    pub(crate) verify_failure: Option<JobNote>,
     pub(crate) verified: Option<Timestamp>,
+    /// The last test, if it has passed without a restore.
+    pub(crate) partial_test: Option<JobNote>,
     pub(crate) is_mounted: bool,
     pub(crate) active: Option<ActiveSource>,
     /// The identifiers that the running database had before its upgrades.
@@ -46,7 +48,7 @@ pub(crate) struct NodeReport {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct JobFailure {
+pub(crate) struct JobNote {
     pub(crate) at: Timestamp,
     pub(crate) message: String,
 }
@@ -127,7 +129,7 @@ pub(super) fn time(text: &str) -> Result<Timestamp, ReadError> {
 
 fn read_line(report: &mut NodeReport, line: &str) -> Result<(), ReadError> {
     let garbled = || ReadError::Garbled(format!("`{line}`"));
-    let failure = |at, message: &str| Ok::<_, ReadError>(Some(JobFailure { at: time(at)?, message: message.into() }));
+    let failure = |at, message: &str| Ok::<_, ReadError>(Some(JobNote { at: time(at)?, message: message.into() }));
     match line.split('\t').collect::<Vec<_>>()[..] {
         ["now", now] => report.now = time(now)?,
         ["configured"] => report.is_configured = true,
@@ -161,6 +163,7 @@ fn read_line(report: &mut NodeReport, line: &str) -> Result<(), ReadError> {
         ["failed-backup", at, message] => report.backup_failure = failure(at, message)?,
         ["failed-verify", at, message] => report.verify_failure = failure(at, message)?,
         ["verified", at] => report.verified = Some(time(at)?),
+        ["partly-tested", at, message] => report.partial_test = failure(at, message)?,
         ["mounted"] => report.is_mounted = true,
         ["active", identifier, _timeline, lag, gap] => {
             let identifier = identifier.to_owned();

@@ -19,7 +19,7 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
                     let hint = "write the path at which the nodes mount it, such as `/mnt/nas`";
                     findings.error(at.at("directory"), "bad-value", "this is not a directory below `/`", hint);
                 }
-                (None, Some(directory.as_str()))
+                (None, Some(directory.as_str()).filter(|_| !backup.allow_local_repository))
             }
             BackupRepository::Ssh(ssh) => {
                 check_ssh(ssh, &at.at("ssh"), findings);
@@ -116,6 +116,13 @@ fn check_files(job: &Job<'_>, path: &SpecPath, findings: &mut Findings) {
     } else if job.stops() && job.first_program().is_none() {
         let message = format!("no service has a program behind its mount of volume {}", job.mount.volume);
         findings.error(path.at("stop"), "backup-source", message, "remove `stop`");
+    } else if job.should_stop() && !job.stops() {
+        let message = format!(
+            "backup {} cannot stop all programs that write to volume {}, so a restore can be corrupt",
+            job.name, job.mount.volume
+        );
+        let hint = "give the program its own volume, write a dump with `before`, or accept that with `stop: false`";
+        findings.error_if_new(path.clone(), "backup-source", message, hint);
     }
     for (service, ..) in job.left_out().filter(|_| !job.spec.exceptions.contains_key(&Exception::NoBackup)) {
         if job.spec.backups.values().all(|it| it.service.as_ref() != Some(service)) {

@@ -36,8 +36,8 @@ pub(super) fn restore_by_hand(job: &Job<'_>) -> Chapter {
 }
 
 pub(super) fn set_up_by_hand(job: &Job<'_>) -> Chapter {
-    let (Backup { schedule, keep, verify, .. }, stop) = (job.desired, job.stops());
-    let verify = verify.clone().map_or_else(|| "never".to_owned(), String::from);
+    let (Backup { schedule, keep, .. }, stop) = (job.desired, job.stops());
+    let verify = job.desired.verify_schedule().map_or_else(|| "never".to_owned(), String::from);
     let says = format!(
         "The backup has `schedule: {}`, `keep: {keep}`, `verify: {verify}`, `stop: {stop}` and `scratch: {}`. Pack its \
          files, which include the secrets, and bring them to the new node.",

@@ -1,5 +1,6 @@
 //! The files from which the program on a node reads its part of the spec.
 
+use super::directory;
 use super::lookups::Job;
 use super::program::folder;
 use super::role::DatabaseBackup;
@@ -7,8 +8,9 @@ use super::rules::host_key;
 use crate::desired::sections::backups::{BackupRepository, S3Server};
 use crate::desired::sections::retention::{Retention, RetentionPeriod, RetentionRules};
 use crate::model::{BackupName, NodeName};
-use crate::tools::MARK;
+use crate::observed::PlanContext;
 use crate::tools::node::helpers::RESTIC;
+use crate::tools::{MARK, node};
 
 /// If several nodes mount a volume, each waits this many seconds longer for a due backup than the one before it.
 const TURN: usize = 600;
@@ -18,8 +20,14 @@ pub(super) fn path(name: &BackupName) -> String {
     format!("{}/backup.settings", folder(name))
 }
 
-pub(super) fn text(job: &Job<'_>, node: &NodeName) -> String {
-    let lines = values(job, node).into_iter().map(|(key, value)| [key, "=", &value, "\n"].concat());
+pub(super) fn installed(cx: &PlanContext<'_>, job: &Job<'_>, node: &NodeName) -> Option<String> {
+    cx.query(node, &node::text_of(&path(job.name))).known()?.clone()
+}
+
+/// It lacks the keys in `omitted`.
+pub(super) fn text(job: &Job<'_>, node: &NodeName, omitted: &[&str]) -> String {
+    let values = values(job, node).into_iter().filter(|(key, _)| !omitted.contains(key));
+    let lines = values.map(|(key, value)| [key, "=", &value, "\n"].concat());
     format!("{MARK} backup {}\n{}", job.name, lines.collect::<String>())
 }
 
@@ -67,7 +75,7 @@ fn values(job: &Job<'_>, node: &NodeName) -> Vec<(&'static str, String)> {
     values.extend((hours % 24 > 0).then(|| ("keep_hours", hours.to_string())));
     let counts = COUNTS.into_iter().zip([daily, weekly, monthly]).filter(|(_, count)| *count > 0);
     values.extend(counts.map(|(key, count)| (key, count.to_string())));
-    if let Some(verify) = &desired.verify {
+    if let Some(verify) = desired.verify_schedule() {
         values.extend([("verify_period", verify.period.to_string()), ("verify_offset", verify.offset.to_string())]);
     }
     if let Some((database, (service, _))) = job.database.zip(job.service) {
@@ -77,6 +85,7 @@ fn values(job: &Job<'_>, node: &NodeName) -> Vec<(&'static str, String)> {
         values.extend(of_files(job));
     }
     values.extend(of_repository(&desired.repository));
+    values.extend(directory::must_be_remote(job).map(|_| ("remote", "yes".to_owned())));
     values
 }
 

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 
 use super::lookups::Job;
 use super::program;
-use super::report::{JobState, NodeReport};
+use super::report::{JobNote, JobState, NodeReport};
 use crate::model::{BackupCheck, BackupName, NodeName, Observed, UnknownReason};
 use crate::observed::PlanContext;
 
@@ -53,6 +53,12 @@ impl<'a> BackupState<'a> {
     /// The last successful verification on any node.
     pub(super) fn verified(&self) -> Option<Timestamp> {
         self.reports().filter_map(|(_, report)| report.verified).max().filter(|_| !self.is_live())
+    }
+
+    /// The last test on any node that has passed without a restore, unless a verification has followed.
+    pub(super) fn partial_test(&self) -> Option<&JobNote> {
+        let last = self.reports().filter_map(|(_, report)| report.partial_test.as_ref()).max();
+        last.filter(|it| Some(it.at) >= self.verified())
     }
 
     /// The most recent view of the repository. Each node lists it regularly, and after its own jobs.

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 
 use super::lookups::Job;
-use super::report::{BackupDamage, JobFailure, NodeReport, RestorePhase, RestoreState};
+use super::report::{BackupDamage, JobNote, NodeReport, RestorePhase, RestoreState};
 use super::role::DatabaseBackup;
 use super::state::{self, BackupState};
-use super::{losses, planner};
+use super::{directory, losses, planner};
 use crate::desired::Exception;
 use crate::model::{BackupStatus, Findings, Next, NodeName, Observed, ServiceName, Status};
 use crate::observed::PlanContext;
@@ -25,9 +25,12 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
         let last_backup = repository.and_then(|report| report.backups.last()).map(|backup| backup.began);
         let verified = state.verified().filter(|_| !job.copies_live_database());
         let mut problems = of_nodes(cx, &state);
+        let local = state.reports().find(|(_, report)| report.is_local && directory::must_be_remote(&job).is_some());
+        problems.extend(local.map(|(node, _)| format!("its repository is on a disk of {node}; {}", directory::HINT)));
         problems.extend(of_data(cx, &job, &state, last_backup));
         problems.extend(failure(&state, |it| it.backup_failure.as_ref(), last_backup, "the last backup"));
-        problems.extend(failure(&state, |it| it.verify_failure.as_ref(), verified, "the last verification"));
+        let tested = verified.max(state.partial_test().map(|it| it.at));
+        problems.extend(failure(&state, |it| it.verify_failure.as_ref(), tested, "the last verification"));
         problems.extend(repository.and_then(|report| report.damage.as_ref()).map(|it| damaged(cx, &job, it)));
         let mut notices = notices(cx, &job, &state);
         if let Some(restore) = state.mounted().and_then(|(_, report)| report.restore.as_ref()) {
@@ -144,8 +147,10 @@ fn of_data(cx: &PlanContext<'_>, job: &Job<'_>, state: &BackupState<'_>, last: O
         Some(format!("{what} is overdue; {latest} {since}"))
     };
     problems.extend(overdue("it", job.desired.schedule.period, last));
-    let verify = job.desired.verify.as_ref().filter(|_| !state.is_live());
-    problems.extend(verify.and_then(|it| overdue("its verification", it.period, state.verified())));
+    let verify = job.desired.verify_schedule().filter(|_| !state.is_live());
+    // The schedule can be much newer than the last test.
+    let tested = state.verified().max(state.partial_test().map(|it| it.at)).filter(|at| Some(*at) >= configured);
+    problems.extend(verify.and_then(|it| overdue("its verification", it.period, tested)));
     problems
 }
 
@@ -160,7 +165,7 @@ fn silent_database(cx: &PlanContext<'_>, job: &Job<'_>, state: &BackupState<'_>)
 /// The last failure on any node, unless a job has succeeded since.
 fn failure(
     state: &BackupState<'_>,
-    of_node: fn(&NodeReport) -> Option<&JobFailure>,
+    of_node: fn(&NodeReport) -> Option<&JobNote>,
     success: Option<Timestamp>,
     what: &str,
 ) -> Option<String> {
@@ -170,9 +175,7 @@ fn failure(
 
 fn notices(cx: &PlanContext<'_>, job: &Job<'_>, state: &BackupState<'_>) -> Vec<String> {
     let mut notices = Vec::new();
-    if let Some((node, _)) = state.reports().find(|(_, report)| report.is_local) {
-        notices.push(format!("its repository is on a disk of {node}, and would be lost with it"));
-    }
+    notices.extend(state.partial_test().map(|it| format!("in its last test, {}", it.message)));
     if state.reports().any(|(_, report)| report.surplus.is_some()) {
         let plan = cx.suggest(Next::Plan);
         notices.push(format!("its repository has backups beyond `keep`, so none expires; run {plan}"));

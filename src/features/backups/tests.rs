@@ -23,7 +23,8 @@ fn each_mistake_in_a_backup_has_one_finding() {
     let with = |repository: &str| VALID.replace("directory: /mnt/nas", repository);
     let paths = ["/", ".", "~/my backups", "Büro/db/", "R&D/backup$"]
         .map(|path| with(&SSH.replace("path: /b", &format!("path: {path}"))));
-    let keys = ["verify: never", "keep: 1y", "keep: {daily: 7, monthly: 12}"].map(|key| format!("{VALID}, {key}"));
+    let keys = ["verify: never", "allowLocalRepository: true", "keep: 1y", "keep: {daily: 7, monthly: 12}"]
+        .map(|key| format!("{VALID}, {key}"));
     let bucket = with(&S3.replace("bucket: b", "bucket: b, path: prod/db, uriStyle: host"));
     assert_eq!(codes(SPEC, &format!("{VALID}}}\n  other: {{{VALID}")), ["second-backup"]);
     let second = format!("{VALID}}}\n  other: {{{}", with(SSH));

@@ -29,7 +29,7 @@ impl BackedUp {
         lab.run(&["source", NODES[0], NODES[1]]).exits(0);
         let repository = lab.run(&["repository", server]).exits(0).stdout.trim().to_owned();
         let backup = format!(
-            "backups:\n  nightly: {{service: {SERVICE}, password: {{file: ./password}}, repository: {repository}}}\n"
+            "backups:\n  nightly: {{service: {SERVICE}, verify: never, password: {{file: ./password}}, repository: {repository}}}\n"
         );
         let spec = lab.spec_from("lockstep.yaml", &[("\nservices:", &format!("\n{backup}services:"))]);
         let cluster = Self { lab, spec, repository };

@@ -82,10 +82,17 @@ impl<'a> Installation<'a> {
         if self.world.backups.are_unreachable {
             return Err("the repository does not answer".to_owned());
         }
+        if self.is_local() && !self.setting("remote").is_empty() {
+            return Err(format!("{} is on a disk of this node: mount the share there", self.setting("base")));
+        }
         match self.world.backups.repositories.get(&self.location()) {
             Some(found) if found.password != password => Err("the password does not open the repository".to_owned()),
             found => Ok(found),
         }
+    }
+
+    pub(super) fn is_local(&self) -> bool {
+        self.setting("type") == "directory" && self.world.backups.unmounted.contains(self.at)
     }
 
     pub(super) fn open(&self) -> Result<Option<&RemoteRepository>, String> {

@@ -65,6 +65,10 @@ pub(crate) fn query_expiry(world: &mut World, at: &NodeName, call: &Call<'_>) ->
     printed(text)
 }
 
+pub(crate) fn query_directory(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
+    printed(if world.backups.unmounted.contains(at) { "local\n" } else { "" })
+}
+
 /// Archives the changes of databases, and once a minute runs the jobs that are due.
 pub(crate) fn run_timers(world: &mut World, before_ms: u64) {
     if world.backups.repositories.is_empty() {
@@ -153,6 +157,7 @@ impl Installation<'_> {
             let repository = self.world.backups.repositories.get(&self.location());
             let earlier = repository.map_or(0, |it| it.backups.len().saturating_sub(1));
             lines.extend(self.listing(repository, earlier).lines().map(str::to_owned));
+            lines.extend((self.is_local() && self.setting("remote").is_empty()).then(|| "local".to_owned()));
         }
         for file in ["failed-repository", "failed-backup", "failed-verify", "verified", "beside"] {
             lines.extend(self.recorded(file).map(|text| format!("{file}\t{text}")));

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use crate::NodeName;
 use crate::postgresql::state::DataDirectory;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -15,6 +16,9 @@ pub struct BackupWorld {
     pub restores: BTreeMap<String, StagedRestore>,
     /// Whether no repository can be reached.
     pub are_unreachable: bool,
+    /// The nodes on which each `directory` is on their own disk.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub unmounted: BTreeSet<NodeName>,
 }
 
 impl BackupWorld {

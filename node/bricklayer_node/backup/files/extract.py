@@ -15,7 +15,7 @@ from ...files import read_text
 from ..catalog import Target, UnusableError
 from ..restic import Restic, as_pattern
 from ..settings import PROGRAM, Backup
-from ..system import BackupError, exists, install_folder, last_line, need_space, remove
+from ..system import BackupError, exists, install_folder, last_line, remove
 from .attributes import attributes_of, clear_attributes
 
 # Only the holes of files with at least this many bytes count for the space that a restore needs.
@@ -82,7 +82,8 @@ class Extraction:
         only = re.sub("/+", "/", only).removesuffix("/")
         small, large = self.sizes(only)
         is_thin = self.entry.used != "-" and large > int(self.entry.used)
-        need_space(self.folder, small + (int(self.entry.used) if is_thin else large))
+        size = small + (int(self.entry.used) if is_thin else large)
+        self.restic.need_restore_room(self.folder, size, is_test=self.is_test)
         if "--sparse" in self.restic.output("restore", "--help")[1]:
             self.restore(only, "--sparse")
         elif is_thin:

@@ -25,7 +25,7 @@ fn assert_finds_damage(release: Release) {
     assert_eq!(cluster.listed("nightly").len(), 1);
 
     // An old page has a right checksum. Only a verification finds that it lacks a row.
-    cluster.edit("nightly: {", "nightly: {verify: monthly, ");
+    cluster.edit("verify: never", "verify: monthly");
     cluster.run("apply --yes").exits(0);
     cluster.skip_weeks(node);
     let (good, _) = cluster.listed("nightly").remove(0);

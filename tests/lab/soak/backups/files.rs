@@ -11,7 +11,7 @@ pub(super) fn deploy(mut cluster: BackedUp) -> BackedUp {
     let body = format!(
         "volumes: {{shared: {{replica: 2, bricks: [node01:/glvol00/brick, node02:/glvol00/brick]}}}}\n\
          mounts: {{shared: {{volume: shared, path: /shared, options: [acl]}}}}\n\
-         backups: {{nightly: {{volume: shared, password: {{file: ./password}}, repository: {}}}}}\n",
+         backups: {{nightly: {{volume: shared, verify: never, password: {{file: ./password}}, repository: {}}}}}\n",
         cluster.repository
     );
     cluster.spec = cluster.lab.spec(&NODES, &body);
@@ -124,9 +124,11 @@ fn the_files_of_a_service_come_back_after_a_failover_while_its_program_is_stoppe
     cluster.settle();
 
     cluster.edit("systemd: reader", "systemd: {unit: reader, database: true}");
+    cluster.run("apply --yes").exits(3).prints("`stop: false`");
+    cluster.edit("nightly: {", "nightly: {stop: false, ");
     cluster.run("apply --yes").exits(0);
     cluster.run("backup verify nightly").exits(1).prints("is not verified");
-    cluster.edit("nightly: {", "nightly: {stop: true, before: 'cat page | gzip >dump.gz', ");
+    cluster.edit("stop: false, ", "stop: true, before: 'cat page | gzip >dump.gz', ");
     cluster.run("apply --yes").exits(0);
     let (active, standby) = cluster.nodes();
     lab.sh(active, "rm -f /run/seen; mv /gldata00/page /gldata00/away");

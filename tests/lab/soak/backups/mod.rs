@@ -3,6 +3,7 @@
 mod changes;
 mod contents;
 mod damage;
+mod defaults;
 mod disaster;
 mod faults;
 mod files;

@@ -33,8 +33,8 @@ services:
           shares: {office: {path: /srv/files/office, write: [ann, bob]}}
       - ip: {address: 192.168.7.81/24}
 backups:
-  nightly-files: {volume: files, repository: {directory: /var/backups}, password: {file: ./password}}
-  nightly-db: {service: files, repository: {directory: /var/backups}, password: {file: ./password}}
+  nightly-files: {volume: files, repository: {directory: /var/backups}, allowLocalRepository: true, password: {file: ./password}}
+  nightly-db: {service: files, repository: {directory: /var/backups}, allowLocalRepository: true, password: {file: ./password}}
 ";
 /// Everything about the folder that a client can notice.
 const STATE: &str = "cd /srv/files/office && find Projects -printf '%p %u %g %m\\n' | sort && \

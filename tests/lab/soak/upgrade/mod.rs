@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::thread::sleep;
 use std::time::Duration;
 
-use crate::lab::functional::backups::{BackedUp, text_of};
+use crate::lab::functional::backups::{BackedUp, SCHEDULED_WITHIN, text_of};
 use crate::lab::harness::{Client, Lab, Release, TUNED_SPEC, now, report};
 use crate::lab::timing::failover::{MAX_OUTAGE, NODES, SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered};
 use crate::lab::timing::lockstep::bad_sectors::await_status;
@@ -82,9 +82,8 @@ fn an_image_of_a_release_is_taken_over_under_load_and_then_compares_little_after
     let cluster = Cluster { lab, spec };
     let (lab, client) = (&cluster.lab, cluster.start_client());
     lab.apply(&cluster.spec).exits(0);
-    await_status(&cluster, 0, "an earlier release did not notice");
-    lab.bricklayer(&["volume", "verify", "data00", &cluster.spec]).exits(0);
-    assert!(!await_status(&cluster, 0, "healthy").contains("an earlier release"));
+    lab.wait_until_within(SCHEDULED_WITHIN, "node01", "test -e /var/lib/bricklayer/verify/data00/last-full");
+    await_status(&cluster, 0, "healthy");
     survive(&cluster, Fault::BrickDies, ("node02", "node01"));
     client.stop().assert_undisturbed();
 
