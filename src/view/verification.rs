@@ -42,7 +42,7 @@ fn list_image_files(page: &mut WrappedText, difference: &ReplicaDifference) {
         Some([]) => "in the image, but in no file: in free space, or in the file system's own data",
         Some(files) => {
             for file in files.iter().take(MOST_FILES) {
-                page.line(4, &[(Paint::Plain, "in"), (Paint::Strong, &clean(file))]);
+                page.line(4, &[(Paint::Plain, "in "), (Paint::Strong, &clean(file))]);
             }
             if files.len() <= MOST_FILES {
                 return;

@@ -63,7 +63,8 @@ def tick() -> None:
         due = [it.name for it in sorted(stored_folder("").iterdir()) if is_due(it.name)]
         if due and not systemctl("list-units", "--no-legend", "--state=active", job_unit("*")).strip():
             volume = max(due, key=lambda it: age_of(volatile_folder(it) / "job"))
-            start(volume, ["full", read_text(stored_folder(volume) / "schedule").split()[2]])
+            # `volume verify` replaces this job, which may have passed a file before it was damaged.
+            start(volume, ["scheduled", read_text(stored_folder(volume) / "schedule").split()[2]])
 
 
 def main(action: str = "", volume: str = "", *arguments: str) -> None:

@@ -45,7 +45,7 @@ class Job:
         self.volume, self.arguments = volume, arguments
         last = read_json(stored_folder(volume) / "result")
         # A quick comparison must not hide what a full one has found.
-        self.contents = arguments[0] == "full" or bool(last.get("contents") and last.get("different"))
+        self.contents = arguments[0] != "quick" or bool(last.get("contents") and last.get("different"))
         self.pace = Pace(int(arguments[1]), self.report)
         self.state: dict[str, object] = {"arguments": arguments, "phase": "comparing"}
         self.unreadable: set[str] = set()

@@ -175,7 +175,9 @@ fn failure(
 
 fn notices(cx: &PlanContext<'_>, job: &Job<'_>, state: &BackupState<'_>) -> Vec<String> {
     let mut notices = Vec::new();
-    notices.extend(state.partial_test().map(|it| format!("in its last test, {}", it.message)));
+    let failed = state.reports().filter_map(|(_, report)| Some(report.verify_failure.as_ref()?.at)).max();
+    let partial = state.partial_test().filter(|it| Some(it.at) > failed);
+    notices.extend(partial.map(|it| format!("in its last test, {}", it.message)));
     if state.reports().any(|(_, report)| report.surplus.is_some()) {
         let plan = cx.suggest(Next::Plan);
         notices.push(format!("its repository has backups beyond `keep`, so none expires; run {plan}"));

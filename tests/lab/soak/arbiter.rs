@@ -87,7 +87,7 @@ fn series(storage: Storage, faults: &[Fault]) {
             cluster.run("node reboot --yes").exits(0);
         }
         lab.wait_for_service_on("node01", SERVICE);
-        cluster.run("volume verify data00 --quick --repair").exits(0);
+        cluster.run("volume verify data00 --quick --repair --from node01").exits(0);
         // The self-heal daemon removes the leftovers of one pass in its next, which it would start only after minutes.
         let heal = || !lab.gluster("volume heal data00").is_empty();
         assert!(lab.compare_bricks(NODES, &[], heal) && lab.compare_bricks(["node01", "node03"], &["--no-data"], heal));
