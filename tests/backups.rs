@@ -457,7 +457,7 @@ fn a_backup_stops_a_container_by_default_but_a_deployed_one_only_if_that_is_allo
     cluster.run("apply --yes --allow disruptive", 0, &[]);
     assert!(cluster.settings().contains("\nstop="));
     cluster.run("simulate pass 5m", 0, &[]);
-    assert!(!cluster.run("status -v", 0, &["nightly yes"]).contains("never"));
+    assert!(!cluster.run("status -v", 0, &["nightly yes"]).contains("ago never"));
     cluster.run("plan", 0, &["no changes"]);
 }
 

@@ -19,6 +19,7 @@ volumes:
   data:
     replica: 2
     clients: ['*']
+    verify: never
     bricks: [node01:/bricks/data/brick, node02:/bricks/data/brick]
     options: {network.ping-timeout: 42, client.tcp-user-timeout: 0, performance.cache-size: 64MB}
 mounts:

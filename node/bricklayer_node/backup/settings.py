@@ -19,6 +19,8 @@ SETTINGS = Path("/etc/bricklayer/backups")
 STORED = Path("/var/lib/bricklayer/backups")
 # The user postgres needs this folder, and cannot enter /run/bricklayer.
 VOLATILE = Path("/run/bricklayer-backup")
+# No backup or volume has this name.
+TEST_LOCK = ":test"
 STAGING = ".bricklayer-restore"
 
 

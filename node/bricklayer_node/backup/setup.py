@@ -11,7 +11,7 @@ from .catalog import Catalog, refresh_catalog
 from .jobs import stop_helpers, stop_jobs
 from .phases import need_whole
 from .repository import TEMPLATES
-from .settings import VOLATILE
+from .settings import TEST_LOCK, VOLATILE, all_backups
 from .source import Source
 from .system import BackupError, as_line, exists, now, record, remove
 from .tasks import remove_copy
@@ -100,3 +100,5 @@ def remove_backup(source: Source) -> None:
     # The settings go last, because they show that something is left.
     remove(backup.state, backup.run, backup.live, backup.folder / "secrets")
     remove(backup.folder)
+    if not all_backups():
+        remove(VOLATILE / TEST_LOCK)

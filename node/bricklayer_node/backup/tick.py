@@ -9,6 +9,7 @@ from ..files import age_of, locked, read_text
 from .catalog import Catalog, refresh_catalog
 from .jobs import attempt, tidy_up
 from .phases import copy_phase, is_whole
+from .settings import TEST_LOCK
 from .source import Activity, Source
 from .system import EXPECTED, BackupError, exists, now, record
 
@@ -52,7 +53,7 @@ def has_just_failed(source: Source, task: str) -> bool:
 def attempt_test(source: Source) -> tuple[bool, str]:
     """A node runs one at a time, because each counts on the free space that it has found."""
     backup, began = source.backup, now()
-    with suppress(BlockingIOError), locked(backup.run.with_name(":test"), waits=False):
+    with suppress(BlockingIOError), locked(backup.run.with_name(TEST_LOCK), waits=False):
         record(backup.run / "testing", began)
         result = attempt(source, *SCHEDULED_TEST)
         (backup.run / "testing").unlink(missing_ok=True)
