@@ -31,7 +31,7 @@ const REMOVED: &str = "-";
 
 /// The version of this bricklayer.
 pub const RELEASE: &str = env!("CARGO_PKG_VERSION");
-/// A checksum of its sources, which is the same for all processors.
+/// A checksum of its sources and of the versions of its dependencies, which is the same for all processors.
 pub const BUILD: &str = env!("BUILD_ID");
 
 /// The name of a version, such as `4-1a2b3c`. Both sides of a partition can store a version with the same number.

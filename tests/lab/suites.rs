@@ -38,3 +38,16 @@ fn every_suite_covers_paths_that_exist() {
         }
     }
 }
+
+#[test]
+fn every_part_of_the_python_package_is_covered_by_a_suite() {
+    let files = fs::read_dir(root().join("tests/soak")).unwrap();
+    let scripts: String = files.map(|file| fs::read_to_string(file.unwrap().path()).unwrap()).collect();
+    let covered: Vec<_> =
+        scripts.lines().filter(|it| it.starts_with("# Covers: ")).flat_map(str::split_whitespace).collect();
+    for entry in fs::read_dir(root().join("node/bricklayer_node")).unwrap().map(Result::unwrap) {
+        let path = format!("node/bricklayer_node/{}", entry.file_name().display());
+        let is_part = entry.path().join("__init__.py").exists();
+        assert!(!is_part || covered.contains(&path.as_str()), "no line `# Covers:` in tests/soak names {path}");
+    }
+}
