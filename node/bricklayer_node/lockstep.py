@@ -4,9 +4,6 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-# The oldest daemon has only so many fields.
-LEAST_FIELDS = 10
-
 
 class DaemonReport(NamedTuple):
     run: str
@@ -20,15 +17,15 @@ class DaemonReport(NamedTuple):
     sealed: str
     unclean: str
     asks: str
-    detached: str = "false"
-    inherited: str = "false"
-    doubts: str = "false"
-    rejects: str = "-"
-    behind: str = "false"
-    indexed: str = "false"
+    detached: str
+    inherited: str
+    doubts: str
+    rejects: str
+    behind: str
+    indexed: str
 
     @classmethod
     def parse(cls, value: str) -> DaemonReport | None:
         """A newer daemon may add fields at the end."""
         fields = value.split(",")
-        return cls(*fields[: len(cls._fields)]) if len(fields) >= LEAST_FIELDS else None
+        return cls(*fields[: len(cls._fields)]) if len(fields) >= len(cls._fields) else None

@@ -49,7 +49,7 @@ class Base(unittest.TestCase):
             start_transient("job", ["ls", "$HOME"])
         self.assertEqual(systemd_run.call_args.args[-1], "$$HOME")
 
-    def test_a_report_of_lockstep_can_be_older_or_newer(self):
-        oldest = "r,e,3,both,0,up,start,false,true,false"
-        reports = [DaemonReport.parse(it) for it in (oldest, f"{oldest},-,-,-,run,-,-,new", "1")]
+    def test_a_report_of_lockstep_can_have_more_fields_but_not_fewer(self):
+        report = "r,e,3,both,0,up,start,false,true,false,false,false,false,-,false,false"
+        reports = [DaemonReport.parse(it) for it in (report, report.replace("-", "run") + ",new", "r,e,3,both")]
         self.assertEqual([it and (it.unclean, it.rejects) for it in reports], [("true", "-"), ("true", "run"), None])

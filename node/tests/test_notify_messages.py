@@ -44,7 +44,7 @@ def alone(has_quorum):
     cluster.services.update(recorded("77-service-stopped/crm_mon.txt").services)
     for resource in cluster.services["service01"]:
         resource.attrib.pop("target_role")
-    report = "<attribute name='lockstep-data' value='1,1,2,both,0,up,0,0,0,0'/>"
+    report = "<attribute name='lockstep-data' value='1,1,2,both,0,up,0,0,0,0,0,0,0,-,0,0'/>"
     cluster.state.append(fromstring(f"<node_attributes><node name='node02'>{report}</node></node_attributes>"))
     cluster.has_quorum = has_quorum
     return cluster

@@ -1,4 +1,4 @@
-//! Compares the names that programs can rely on with `surface.txt`, which has one name in each line.
+//! Makes the removal of a released name deliberate. `surface.txt` has one name of the last release in each line.
 //!
 //! The names come from the program itself, so there is no second list to keep up to date.
 
@@ -13,17 +13,12 @@ use std::fs;
 use crate::docs::root;
 
 const FILE: &str = "tests/releases/surface.txt";
-const RENEW: &str = "RENEW_DOCS=1 cargo test --test integration releases::surface";
 
 /// Lines of `surface.txt`.
 type Surface = BTreeSet<String>;
 
-fn text<'a>(lines: impl Iterator<Item = &'a String>) -> String {
-    lines.flat_map(|line| [line, "\n"]).collect()
-}
-
 #[test]
-fn the_public_surface_only_grows() {
+fn no_released_name_is_removed_by_accident() {
     let mut current = Surface::new();
     command_line::add(&mut current);
     json::add_schemas(&mut current);
@@ -34,14 +29,12 @@ fn the_public_surface_only_grows() {
     let mut recorded: Surface = fs::read_to_string(&file).unwrap().lines().map(str::to_owned).collect();
     if std::env::var_os("RENEW_DOCS").is_some() {
         recorded.extend(current.iter().cloned());
-        fs::write(&file, text(recorded.iter())).unwrap();
+        fs::write(&file, recorded.iter().flat_map(|line| [line, "\n"]).collect::<String>()).unwrap();
     }
-    let lost = text(recorded.difference(&current));
+    let lost: Vec<&String> = recorded.difference(&current).collect();
     assert!(
         lost.is_empty(),
-        "The program no longer has these lines of {FILE}:\n{lost}\
-         Other programs rely on them. Restore them; a renamed command or flag keeps its old name as a hidden alias."
+        "The program no longer has these lines of {FILE}: {lost:#?}\n\
+         Restore them. If users gain from the removal, delete the lines, and add the upgrade step to CHANGELOG.md."
     );
-    let new = text(current.difference(&recorded));
-    assert!(new.is_empty(), "{FILE} lacks these lines:\n{new}To add them, run:\n  {RENEW}");
 }

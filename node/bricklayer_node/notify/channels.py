@@ -86,6 +86,7 @@ class Channel:
 
     def post(self, message: Message) -> str:
         settings = self.settings
+        # A channel that the spec omits can still have the settings that an earlier release has stored.
         has_token = settings.get("hasToken") or "token" in settings.get("secrets", ())
         address = settings["server"] if settings["kind"] == "telegram" else self.secret("url").strip()
         post(settings, message, address, self.secret("token").strip() if has_token else "")

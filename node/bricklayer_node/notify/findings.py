@@ -18,10 +18,7 @@ EXPECTED_SECONDS = 1800
 
 
 class Finding(NamedTuple):
-    """Evidence for or against a problem. A check that cannot decide has no finding.
-
-    An earlier release ignores the whole report of a node, with its ledger, if a finding has a further field.
-    """
+    """Evidence for or against a problem. A check that cannot decide has no finding."""
 
     key: str
     text: str

@@ -86,7 +86,7 @@ def compare(replica: Replica, resync: str, time: str, proof: str, scope: str = "
     """With the scope `others`, the indices show which shards of an image differ."""
     marks.restore_blame(replica)
     if not (file := listing.find(replica, resync)):
-        results.write("reason", "the other node has an earlier release, or no space to list its files")
+        results.write("reason", "the other node has no space to list its files")
         blame_all(replica)
         return
     checkpoint, progress = Checkpoint(replica, time, proof, listing.read(replica, file)), Progress("comparing")

@@ -80,7 +80,7 @@ impl Systemd {
         }
     }
 
-    /// Why Pacemaker cannot manage the unit, and a hint. Earlier releases accepted these names.
+    /// Why Pacemaker cannot manage the unit, and a hint.
     pub(crate) fn obstacle(&self) -> Option<(String, String)> {
         let unit = self.unit.as_str();
         if self.short_name() == "sbd" {
@@ -169,9 +169,9 @@ impl ResourceType for Systemd {
         let path = path.at("unit");
         if let Some((message, hint)) = self.obstacle() {
             if unit == "sbd" {
-                findings.warn(path, "unit-of-the-cluster", message, hint);
+                findings.error_if_new(path, "unit-of-the-cluster", message, hint);
             } else {
-                findings.warn(path, "unit-suffix", message, hint);
+                findings.error_if_new(path, "unit-suffix", message, hint);
             }
         } else if CLUSTER_UNITS.contains(&unit) {
             let message = format!("`{unit}` belongs to the cluster itself and runs on every node");

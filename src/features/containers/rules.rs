@@ -112,7 +112,6 @@ fn check_url(entry: &ServiceResource<'_>, container: &Container, findings: &mut 
     }
 }
 
-/// Earlier releases accepted these options.
 fn check_network(entry: &ServiceResource<'_>, container: &Container, findings: &mut Findings) {
     let at = &entry.path;
     let has_others = entry.service.resources.iter().filter(|it| matches!(it, Resource::Container(_))).count() > 1;
@@ -120,7 +119,8 @@ fn check_network(entry: &ServiceResource<'_>, container: &Container, findings: &
     let mut warn = |key, message: String, hint| findings.warn(at.at(key), "container-option", message, hint);
     match mappings::network(container) {
         Some(name @ ("host" | "none" | "container")) if !container.ports.is_empty() => {
-            warn("ports", format!("Podman publishes no port with `--network={name}`"), "remove one of them");
+            let message = format!("Podman publishes no port with `--network={name}`");
+            findings.error_if_new(at.at("ports"), "container-option", message, "remove one of them");
         }
         Some("host") if has_others => warn(
             "options",
@@ -139,7 +139,7 @@ fn check_network(entry: &ServiceResource<'_>, container: &Container, findings: &
         container.options.iter().filter_map(|it| it.strip_prefix("--env-file=")).filter(|it| !it.starts_with('/'))
     {
         let hint = "use `environment` and `secrets`, or write the absolute path of a file in `files`";
-        warn("options", format!("{path} is not copied to the nodes"), hint);
+        findings.error_if_new(at.at("options"), "container-option", format!("{path} is not copied to the nodes"), hint);
     }
 }
 

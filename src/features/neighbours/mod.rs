@@ -1,6 +1,6 @@
 //! Whether services work side by side. Each failover ends with them on fewer nodes, and at last on one.
 //!
-//! `validate` compares what the spec says, and only warns: earlier releases accepted such specs. The check of a failover
+//! `validate` compares what the spec says, and only warns, because a program can have other settings. The check of a failover
 //! adds what the nodes show.
 
 mod logins;

@@ -38,8 +38,6 @@ pub(super) fn of_resources(spec: &Spec) -> String {
 }
 
 pub(super) fn of_channel(channel: &Channel) -> String {
-    // Release 0.2.0 takes any unknown kind for ntfy, and may still be running. Without `hasToken`, it fails instead, so
-    // the message waits.
     let secrets: Vec<&str> = channel.secrets().into_iter().map(|(key, _)| key).collect();
     let mut settings = match channel {
         Channel::Mail(mail) => {
@@ -49,10 +47,12 @@ pub(super) fn of_channel(channel: &Channel) -> String {
                 "user": mail.user, "from": mail.from, "to": mail.to,
             })
         }
-        Channel::Ntfy(hook) | Channel::Slack(hook) | Channel::Heartbeat(hook) => {
-            json!({"hasToken": hook.token.is_some()})
-        }
-        Channel::Teams(_) | Channel::Discord(_) | Channel::Gotify(_) => json!({"secrets": secrets}),
+        Channel::Ntfy(_)
+        | Channel::Slack(_)
+        | Channel::Heartbeat(_)
+        | Channel::Teams(_)
+        | Channel::Discord(_)
+        | Channel::Gotify(_) => json!({"secrets": secrets}),
         Channel::Telegram(bot) => {
             let server = bot.server.as_deref().unwrap_or(TELEGRAM);
             json!({"secrets": secrets, "chat": bot.chat, "server": server})

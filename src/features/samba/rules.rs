@@ -88,7 +88,7 @@ fn check_keys(name: &ShareName, share: &SambaShare, at: &SpecPath, findings: &mu
     }
 }
 
-/// Checks the settings of `share`, or else those of the server. Earlier releases accepted `guest ok`, without any effect.
+/// Checks the settings of `share`, or else those of the server.
 fn check_guest_settings(samba: &Samba, share: Option<&SambaShare>, at: &SpecPath, findings: &mut Findings) {
     let has_guests =
         share.map_or_else(|| samba.shares.values().any(|it| it.guests.is_some()), |it| it.guests.is_some());
@@ -97,7 +97,7 @@ fn check_guest_settings(samba: &Samba, share: Option<&SambaShare>, at: &SpecPath
         let locks_out = match canonical(name).as_str() {
             "guestok" | "public" | "guestonly" | "onlyguest" if settings::is_yes(&value) && !has_guests => {
                 let hint = "remove it, and write `guests: write` or `guests: read` in the share";
-                findings.warn(at, "samba-guests", "this setting admits no guest", hint);
+                findings.error_if_new(at, "samba-guests", "this setting admits no guest", hint);
                 continue;
             }
             "guestok" | "public" => !settings::is_yes(&value),

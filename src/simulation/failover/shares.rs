@@ -168,8 +168,8 @@ fn an_export_has_its_user_its_ports_and_only_clients_that_ganesha_can_read() {
 fn a_setting_that_cannot_work_gets_a_hint() {
     let guests = |settings| samba(settings, "s: {path: /srv/files/s, guests: write}");
     for (text, code, hint) in [
-        (share("write: [ann], settings: {guest ok: yes}"), "warning[samba-guests]", "write `guests: write`"),
-        (samba("Public: true", INVOICES), "warning[samba-guests]", "write `guests: write`"),
+        (share("write: [ann], settings: {guest ok: yes}"), "error[samba-guests]", "write `guests: write`"),
+        (samba("Public: true", INVOICES), "error[samba-guests]", "write `guests: write`"),
         (guests("map to guest: never"), "error[samba-guests]", "locks the guests out"),
         (guests("server smb encrypt: required"), "error[samba-guests]", "locks the guests out"),
         (samba("vfs objects: fruit stream_xattr", INVOICES), "warning[samba-module]", "did you mean `streams_xattr`"),

@@ -121,7 +121,7 @@ struct RecoverArgs {
     #[arg(long, value_name = "NODE", add = ArgValueCandidates::new(completions::nodes))]
     off: Vec<String>,
     /// Confirm without a prompt that the replica on this node is discarded; can be repeated
-    #[arg(long, value_name = "NODE", alias = "give-up", add = ArgValueCandidates::new(completions::nodes))]
+    #[arg(long, value_name = "NODE", add = ArgValueCandidates::new(completions::nodes))]
     discard: Vec<String>,
 }
 

@@ -37,10 +37,7 @@ look_up() {
   if load_addresses "$@"; then (resolve "$@" >/dev/null &); else resolve "$@" && load_addresses "$@"; fi
 }
 
-# An earlier release wrote a line for each address.
-load_addresses() {
-  while read -r address; do addresses=${addresses:+$addresses }$address; done <"$volatile/$1.$2"
-} 2>/dev/null
+load_addresses() { read -r addresses <"$volatile/$1.$2"; } 2>/dev/null
 
 read_addresses() {
   look_up own "$own_host"

@@ -52,10 +52,7 @@ is_peer_restored() {
 }
 
 # would_detect_snapshot: whether this node's disk has a generation of the peer's run that no earlier snapshot can have.
-# A daemon of an earlier release has no generations, but never counts as clean after a boot either.
-would_detect_snapshot() {
-  case $peer_run in *.*.*.*) [ "$stored_peer_run" = "$peer_run" ] ;; esac
-}
+would_detect_snapshot() { [ "$stored_peer_run" = "$peer_run" ]; }
 
 # keep_generation: after each event, both nodes announce a new generation at once.
 keep_generation() {

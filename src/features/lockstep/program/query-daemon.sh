@@ -1,6 +1,5 @@
 # query-lockstep-daemon VOLUME: prints whether the daemon has missed its heartbeat, and what last kept a resync from
-# going on. Then prints the progress of a resync, and why it is a full one, and the errors of the disk. The daemon of
-# an earlier release may have none of these files.
+# going on. Then prints the progress of a resync, and why it is a full one, and the errors of the disk.
 set -u
 volatile=/run/bricklayer/lockstep-$1
 hangs=false problem=-

@@ -44,12 +44,10 @@ impl DaemonReport {
     #[must_use]
     pub fn parse(value: &str) -> Option<Self> {
         let fields: Vec<&str> = value.split(',').collect();
-        // The oldest daemon has only so many fields.
-        let [run, _echo, epoch, current, since, brick, _step, _sealed, unclean, _asks, ref later @ ..] = fields[..]
+        let [run, _, epoch, current, since, brick, _, _, unclean, _, _, inherited, doubts, rejects, ..] = fields[..]
         else {
             return None;
         };
-        let [_detached, inherited, doubts, rejects] = std::array::from_fn(|index| later.get(index).copied());
         let current = match current {
             "both" => CurrentReplicas::Both,
             "none" => CurrentReplicas::Unrecorded,
@@ -67,9 +65,9 @@ impl DaemonReport {
             since,
             brick: brick.to_owned(),
             is_unclean: unclean == "true",
-            has_inherited_client: inherited == Some("true"),
-            doubts_peer_is_off: doubts == Some("true"),
-            rejects_peer: rejects.is_some_and(|run| run != "-"),
+            has_inherited_client: inherited == "true",
+            doubts_peer_is_off: doubts == "true",
+            rejects_peer: rejects != "-",
         })
     }
 }
@@ -80,7 +78,7 @@ mod tests {
 
     #[test]
     fn a_report_may_have_more_fields_but_not_fewer() {
-        let text = "a1,b2,4,node02@9f3c,1700000000,full,naming,false,false,true";
+        let text = "a1,b2,4,node02@9f3c,1700000000,full,naming,false,false,true,false,false,false,-";
         let report = DaemonReport {
             replica: "a1".to_owned(),
             epoch: 4,
@@ -94,7 +92,7 @@ mod tests {
         };
         assert_eq!(DaemonReport::parse(text), Some(report.clone()));
         let inherited = DaemonReport { has_inherited_client: true, doubts_peer_is_off: true, ..report };
-        assert_eq!(DaemonReport::parse(&format!("{text},false,true,true,-,more")), Some(inherited));
+        assert_eq!(DaemonReport::parse(&text.replace("false,false,-", "true,true,-,more")), Some(inherited));
         for broken in ["", "a1,b2,4,both", &text.replace(",4,", ",x,"), &text.replace("@9f3c", "")] {
             assert_eq!(DaemonReport::parse(broken), None, "{broken}");
         }
