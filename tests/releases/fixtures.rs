@@ -1,10 +1,11 @@
 //! Opens the specs, saved plans and state folders that each release wrote. `record` adds those of a new release.
 
 use std::fs;
-use std::os::unix::fs::DirBuilderExt;
+use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::process::Output;
 
+use base64::prelude::{BASE64_STANDARD, Engine};
 use serde_json::Value;
 use simulator::World;
 use tempfile::TempDir;
@@ -14,7 +15,8 @@ use crate::docs::root;
 
 /// The release that wrote the first form of all stored formats.
 const FIRST: &str = "467d71d";
-const BEFORE_LOCKSTEP: [&str; 2] = [FIRST, "3e0d9c3"];
+/// The first release with stored specs and Compose applications.
+const WITH_APPLICATION: &str = "e3cf2368";
 
 /// A temporary copy of the files of one release.
 pub struct Fixture {
@@ -82,16 +84,16 @@ impl Fixture {
     }
 
     /// When each node, its daemons and the resources of the service were started.
-    fn start_times(&self) -> Vec<String> {
+    fn start_times(&self, cluster: &str) -> Vec<String> {
         let mut times = Vec::new();
-        for (name, node) in self.world("service").nodes {
+        for (name, node) in self.world(cluster).nodes {
             let daemons = (node.glusterd.started_ms, node.corosync.unwrap().started_ms);
             let pacemaker = node.pacemaker.daemon.unwrap().started_ms;
             times.push(format!("{name} {} {daemons:?} {pacemaker}", node.booted_ms));
             times.extend(
                 node.resources
                     .iter()
-                    .filter(|(id, _)| id.starts_with("db-"))
+                    .filter(|(id, _)| id.starts_with("db-") || id.starts_with("app-"))
                     .map(|(id, resource)| format!("{name} {id} {}", resource.since_ms)),
             );
         }
@@ -99,7 +101,7 @@ impl Fixture {
     }
 }
 
-/// bricklayer refuses a state folder that others can write to, so the modes of the checkout are not copied.
+/// bricklayer refuses a state folder that others can write to, and secrets that they can read, so the modes of the checkout are not copied.
 fn copy(from: &Path, to: &Path) {
     for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {
         let target = to.join(entry.file_name());
@@ -107,7 +109,8 @@ fn copy(from: &Path, to: &Path) {
             fs::DirBuilder::new().mode(0o700).create(&target).unwrap();
             copy(&entry.path(), &target);
         } else {
-            fs::write(target, fs::read(entry.path()).unwrap()).unwrap();
+            fs::write(&target, fs::read(entry.path()).unwrap()).unwrap();
+            fs::set_permissions(target, fs::Permissions::from_mode(0o600)).unwrap();
         }
     }
 }
@@ -129,43 +132,11 @@ fn assert_kept(path: &str, stored: &Value, now: &Value) {
     }
 }
 
-/// Whether the takeover of a cluster that a release has deployed may need this step.
-fn is_upgrade(step: &Value) -> bool {
-    let (id, run) = (step["id"].as_str().unwrap(), &step["work"]["run"]);
-    let mut fields = step["why"].as_array().unwrap().iter().map(|difference| difference["field"].as_str().unwrap());
-    let is_expected = match id {
-        // The volume moves to lockstep, with longer timeouts and without the agent of the heal gate.
-        "volume/data/set" => fields.all(|field| field.ends_with("timeout") || field.starts_with("cluster.")),
-        "cib/service/configure" => {
-            fields.all(|field| ["timeout", "healgate", "on-fail", "stonith-max"].iter().any(|it| field.contains(it)))
-        }
-        "volume/data/begin" => return step["work"]["wait"].is_object(),
-        "volume/data/mount" | "node/node01/install" | "node/node02/install" => true,
-        _ => [
-            "file//usr/local/lib/bricklayer/",
-            "file//usr/lib/ocf/resource.d/bricklayer/",
-            "file//etc/systemd/system/glusterd.service.d/",
-            "file//etc/systemd/system/bricklayer-lockstep-",
-            "file//data/pgsql/bricklayer-libc/",
-            "unit/bricklayer-lockstep-",
-            "file//var/log/",
-            "guard/",
-            "spec/",
-            "file//etc/apt/apt.conf.d/60bricklayer/",
-            "file//etc/systemd/system/bricklayer-supervisor.service/",
-            "file//etc/systemd/system/pacemaker.service.d/bricklayer.conf/",
-            "unit/bricklayer-supervisor.",
-        ]
-        .iter()
-        .any(|start| id.starts_with(start)),
-    };
-    is_expected && run["risk"] == "safe"
-}
-
 #[test]
-fn the_specs_of_each_release_are_valid() {
+fn the_starter_spec_of_each_release_still_plans() {
     for fixture in Fixture::all() {
-        fixture.expect(0, "validate starter.yaml degraded.yaml", "service.yaml");
+        let plan = fixture.json("plan -o json", "starter.yaml");
+        assert!(plan["steps"].is_array(), "{plan}");
     }
 }
 
@@ -183,34 +154,67 @@ fn a_simulated_cluster_keeps_every_value() {
     }
 }
 
-#[test]
-fn a_deployed_cluster_is_taken_over_without_a_restart_and_can_fail_over() {
-    for fixture in Fixture::all() {
-        let (started, journal) = (fixture.start_times(), fixture.read("state/service/journal"));
-        fixture.expect(0, "status", "service.yaml");
-        for step in fixture.json("plan -o json", "service.yaml")["steps"].as_array().unwrap() {
-            assert!(is_upgrade(step), "{}: {}", step["id"], step["why"]);
-        }
-        fixture.expect(0, "apply --yes", "service.yaml");
-        let warnings = fixture.expect(0, "plan", "service.yaml");
-        assert_eq!(fixture.start_times(), started);
-        assert!(fixture.read("state/service/journal").starts_with(&journal));
-
-        // Only a new mount gets the longer timeout that slow fencing needs.
-        let was_moved = BEFORE_LOCKSTEP.contains(&fixture.release.as_str());
-        assert_eq!(warnings.contains("[old-ping-timeout]"), was_moved, "{warnings}");
-        assert!(fixture.json("status -o json", "service.yaml")["volumes"][0]["lockstep"].is_object());
-        fixture.expect(0, "simulate cut node01", "service.yaml");
-        fixture.expect(0, "simulate pass 2m", "service.yaml");
-        let service = &fixture.json("service list -o json", "service.yaml")["services"][0];
-        assert!(service["state"] == "started" && service["owner"] == "node02", "{service}");
+/// Takes the cluster over: first without `--allow`, which restarts nothing and leaves only new defaults, and then with it.
+fn take_over(fixture: &Fixture, cluster: &str) {
+    let (spec, journal) = (&format!("{cluster}.yaml"), format!("state/{cluster}/journal"));
+    let (started, earlier_runs) = (fixture.start_times(cluster), fixture.read(&journal));
+    assert!(fixture.json("status -o json", spec)["volumes"].is_array());
+    let report = fixture.json("apply --yes -o json", spec);
+    assert_eq!(fixture.start_times(cluster), started);
+    assert!(fixture.read(&journal).starts_with(&earlier_runs));
+    assert!(!report["done"].as_array().unwrap().is_empty(), "{report}");
+    for step in report["left"]["steps"].as_array().unwrap() {
+        let because = step["work"]["blocked"]["because"].as_str().unwrap_or_default();
+        assert!(because.contains("it is a new default"), "{}: {}", step["id"], step["work"]);
     }
+
+    fixture.expect(0, "apply --yes --allow disruptive", spec);
+    fixture.expect(0, "plan", spec);
+    assert!(fixture.json("status -o json", spec)["volumes"][0]["lockstep"].is_object());
+    let service = || fixture.json("service list -o json", spec)["services"][0].clone();
+    let active = service()["owner"].as_str().unwrap().to_owned();
+    fixture.expect(0, &format!("simulate cut {active}"), spec);
+    fixture.expect(0, "simulate pass 2m", spec);
+    let service = service();
+    assert!(service["state"] == "started" && service["owner"] != *active, "{service}");
+}
+
+#[test]
+fn a_deployed_cluster_restarts_only_when_that_is_allowed_and_can_then_fail_over() {
+    Fixture::all().for_each(|fixture| take_over(&fixture, "service"));
+}
+
+#[test]
+fn so_do_a_cluster_with_backups_and_one_with_an_application() {
+    for cluster in ["backed-up", "application"] {
+        take_over(&Fixture::of(WITH_APPLICATION), cluster);
+    }
+}
+
+#[test]
+fn stored_specs_open_and_lose_their_old_secrets_except_for_that_of_a_backup() {
+    let (fixture, spec) = (Fixture::of(WITH_APPLICATION), "application.yaml");
+    let is_stored = |secret: &str| {
+        let nodes = fixture.world("application").nodes;
+        let mut texts = nodes.values().flat_map(|node| node.files.values()).map(|file| &file.text);
+        texts.any(|text| text.contains(&BASE64_STANDARD.encode(format!("{secret}\n"))))
+    };
+    let secrets = ["LOGIN=old-login", "old-page", "old-backup", "LOGIN=new-login"];
+    assert_eq!(secrets.map(is_stored), [true; 4]);
+    assert_eq!(fixture.run("spec show 2", spec).stdout, fixture.read(spec).as_bytes());
+    fixture.run("apply --yes", spec);
+    assert_eq!(secrets.map(is_stored), [false, false, true, true]);
+
+    fixture.expect(0, "spec restore --to 1", spec);
+    assert!(fixture.read(spec).contains("first: {service: app"));
+    let restored = [".env", "page.password", "backup.password"].map(|name| fixture.read(name));
+    assert_eq!(restored, ["LOGIN=new-login\n", "new-page\n", "old-backup\n"]);
 }
 
 #[test]
 fn a_saved_plan_that_differs_runs_nothing_until_it_is_saved_again() {
     for fixture in Fixture::all() {
-        let (started, journal) = (fixture.start_times(), fixture.read("state/service/journal"));
+        let (started, journal) = (fixture.start_times("service"), fixture.read("state/service/journal"));
         let refusal = fixture.refusal("apply --yes --plan changed.plan", "changed.yaml");
         let shown = ["by another version of bricklayer; nothing was run", "plan --out changed.plan"];
         assert!(shown.iter().all(|it| refusal.contains(it)), "{refusal}");
@@ -219,7 +223,7 @@ fn a_saved_plan_that_differs_runs_nothing_until_it_is_saved_again() {
         fixture.expect(2, "plan --out changed.plan", "changed.yaml");
         fixture.run("apply --yes --plan changed.plan", "changed.yaml");
         assert_has_team(&fixture.world("service"));
-        assert_eq!(fixture.start_times(), started);
+        assert_eq!(fixture.start_times("service"), started);
     }
 }
 

@@ -5,7 +5,7 @@ use std::fs;
 use std::thread::{scope, sleep};
 use std::time::Duration;
 
-use super::in_release;
+use super::{assert_only_defaults_wait, in_release};
 use crate::lab::functional::backups::text_of;
 use crate::lab::harness::inbox::Inbox;
 use crate::lab::harness::{Client, FinishedCommand, Lab, Release, binary, now};
@@ -111,13 +111,13 @@ fn all_kinds_of_services_are_taken_over_under_load_fail_over_and_restore_old_bac
     assert!(before[0].lines().all(|line| line.contains(' ')), "a process was not found: {before:?}");
     let client = Client::start_with_witness(lab, VIP);
     let during_takeover = under_load(lab, 1000, || {
-        assert_eq!(lab.plan(&spec).risky(), [""; 0]);
-        current("apply --yes").exits(0);
+        assert_only_defaults_wait(&current("apply --yes"));
         sleep(STEADY_TIME);
     });
     client.stop().assert_undisturbed();
     assert!(during_takeover.iter().all(|(stored, refused)| !stored.is_empty() && *refused == 0), "{during_takeover:?}");
     assert_eq!(processes(), before);
+    current("apply --yes --allow disruptive --timeout 25m").exits(0);
     current("plan").exits(0);
 
     let client = Client::start(lab, VIP);

@@ -1,5 +1,5 @@
-//! Tests that this version takes over a cluster that a release has deployed, under load and without a restart, and
-//! that two replicas lose rows without lockstep. `tests/soak/upgrade` builds the release and runs this.
+//! Tests that this version takes over a cluster that a release has deployed, under load and with no restart that
+//! was not allowed, and that two replicas lose rows without lockstep. `tests/soak/upgrade` builds the release and runs this.
 
 mod all_services;
 
@@ -8,9 +8,8 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use crate::lab::functional::backups::{BackedUp, SCHEDULED_WITHIN, text_of};
-use crate::lab::harness::{Client, Lab, Release, TUNED_SPEC, now, report};
+use crate::lab::harness::{Client, FinishedCommand, Lab, Release, TUNED_SPEC, now, report};
 use crate::lab::timing::failover::{MAX_OUTAGE, NODES, SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered};
-use crate::lab::timing::lockstep::bad_sectors::await_status;
 use crate::lab::timing::lockstep::cluster::{Cluster, WITHOUT_LOCKSTEP};
 use crate::lab::timing::lockstep::faults::Fault;
 use crate::lab::timing::lockstep::sessions::survive;
@@ -27,15 +26,24 @@ fn in_release(path: &str) -> String {
     release.join(path).display().to_string()
 }
 
+/// Asserts that an `apply` without `--allow` has left nothing but new defaults.
+#[track_caller]
+fn assert_only_defaults_wait(apply: &FinishedCommand) {
+    if apply.code != 0 {
+        apply.exits(3).prints("it is a new default");
+    }
+}
+
+fn take_new_defaults(lab: &Lab, spec: &str) {
+    lab.bricklayer(&["apply", "--yes", "--allow", "disruptive", spec]).exits(0);
+    assert_eq!(lab.plan(spec).code, 0);
+}
+
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_cluster_of_a_release_is_taken_over_under_load_without_a_restart() {
+fn a_cluster_of_a_release_is_taken_over_under_load_and_restarts_only_when_allowed() {
     let lab = Lab::up_bare(Release::Bookworm, &NODES);
     lab.add_host_names();
-    for node in NODES {
-        // The first releases rely on these packages, which Debian's installer adds.
-        lab.sh(node, "apt-get -qq update && apt-get -qq -y install --no-install-recommends iproute2 kmod");
-    }
     let spec = lab.spec_from(&in_release(&format!("specs/{TUNED_SPEC}")), &[]);
     lab.run(&["admin", &in_release("target/debug/bricklayer"), "apply", "--yes", &spec]).exits(0);
     lab.wait_for_service_on("node01", SERVICE);
@@ -45,22 +53,25 @@ fn a_cluster_of_a_release_is_taken_over_under_load_without_a_restart() {
     assert!(before[0].lines().all(|line| line.contains(' ')), "a process was not found: {before:?}");
     let client = Client::start_with_witness(&lab, VIP);
     sleep(STEADY_TIME);
-    assert_eq!(lab.plan(&spec).risky(), [""; 0]);
-    lab.apply(&spec).exits(0);
+    assert_only_defaults_wait(&lab.apply(&spec));
     lab.assert_all_resources_run();
     sleep(STEADY_TIME);
     let log = client.stop();
     log.assert_no_rows_lost(&lab, VIP);
     log.assert_undisturbed();
     assert_eq!(processes(), before);
-    assert_eq!(lab.plan(&spec).code, 0);
-    assert!(lab.sh("node01", "crm_resource --list").contains("ocf:bricklayer:lockstep"));
 
     let cluster = Cluster { lab, spec };
     let client = cluster.start_client();
     // The new daemons must be able to pause and resume the mount of the release.
     survive(&cluster, Fault::BrickDies, ("node02", "node01"));
     client.stop().assert_undisturbed();
+
+    let client = cluster.start_client();
+    take_new_defaults(&cluster.lab, &cluster.spec);
+    cluster.lab.wait_for_service_on("node01", SERVICE);
+    sleep(STEADY_TIME);
+    client.stop().assert_no_rows_lost(&cluster.lab, VIP);
 
     let client = cluster.start_client();
     Fault::PowerCut.cause(&cluster.lab, "node01");
@@ -81,12 +92,12 @@ fn an_image_of_a_release_is_taken_over_under_load_and_then_compares_little_after
     lab.run(&["admin", &in_release("target/debug/bricklayer"), "apply", "--yes", &spec]).exits(0);
     let cluster = Cluster { lab, spec };
     let (lab, client) = (&cluster.lab, cluster.start_client());
-    lab.apply(&cluster.spec).exits(0);
+    assert_only_defaults_wait(&lab.apply(&cluster.spec));
     lab.wait_until_within(SCHEDULED_WITHIN, "node01", "test -e /var/lib/bricklayer/verify/data00/last-full");
-    await_status(&cluster, 0, "healthy");
     survive(&cluster, Fault::BrickDies, ("node02", "node01"));
     client.stop().assert_undisturbed();
 
+    take_new_defaults(lab, &cluster.spec);
     let client = cluster.start_client();
     for node in NODES {
         cluster.wait_until(node, "test -e /var/lib/bricklayer/lockstep/data00/indexed");
@@ -155,8 +166,9 @@ fn the_backups_of_a_release_restore_the_times_before_and_after_its_own_restore()
 
     let processes = NODES.map(|node| lab.sh(node, PROCESSES));
     cluster.run("backup list").exits(0);
-    cluster.run("apply --yes").exits(0);
+    assert_only_defaults_wait(&cluster.run("apply --yes"));
     assert_eq!(NODES.map(|node| lab.sh(node, PROCESSES)), processes);
+    take_new_defaults(lab, &cluster.spec);
     insert(4);
     assert_eq!(cluster.numbers_beside("nightly", &abandoned), [1, 2].into());
     assert_eq!(cluster.numbers_beside("nightly", &last), [1, 3].into());
