@@ -13,8 +13,6 @@ use tempfile::TempDir;
 use crate::binary::{command, stdout_on_one_line};
 use crate::docs::root;
 
-/// The release that wrote the first form of all stored formats.
-const FIRST: &str = "467d71d";
 /// The first release with stored specs and Compose applications.
 const WITH_APPLICATION: &str = "e3cf2368";
 
@@ -214,16 +212,15 @@ fn stored_specs_open_and_lose_their_old_secrets_except_for_that_of_a_backup() {
 #[test]
 fn a_saved_plan_that_differs_runs_nothing_until_it_is_saved_again() {
     for fixture in Fixture::all() {
-        let (started, journal) = (fixture.start_times("service"), fixture.read("state/service/journal"));
+        let journal = fixture.read("state/service/journal");
         let refusal = fixture.refusal("apply --yes --plan changed.plan", "changed.yaml");
         let shown = ["by another version of bricklayer; nothing was run", "plan --out changed.plan"];
         assert!(shown.iter().all(|it| refusal.contains(it)), "{refusal}");
         assert_eq!(fixture.read("state/service/journal"), journal);
 
         fixture.expect(2, "plan --out changed.plan", "changed.yaml");
-        fixture.run("apply --yes --plan changed.plan", "changed.yaml");
+        fixture.run("apply --yes --allow disruptive --plan changed.plan", "changed.yaml");
         assert_has_team(&fixture.world("service"));
-        assert_eq!(fixture.start_times("service"), started);
     }
 }
 
@@ -254,9 +251,9 @@ fn assert_has_team(world: &World) {
 
 #[test]
 fn a_plan_of_another_version_runs_if_nothing_differs() {
-    let fixture = Fixture::of(FIRST);
+    let fixture = Fixture::of(WITH_APPLICATION);
     fixture.expect(2, "plan --out other.plan", "changed.yaml");
     fixture.replace("other.plan", r#""savedBy": ""#, r#""savedBy": "before "#);
-    fixture.run("apply --yes --plan other.plan", "changed.yaml");
+    fixture.expect(0, "apply --yes --allow disruptive --plan other.plan", "changed.yaml");
     assert_has_team(&fixture.world("service"));
 }

@@ -34,7 +34,7 @@ fn a_newer_state_folder_is_refused() {
 #[test]
 fn a_newer_simulated_cluster_is_refused() {
     let fixture = Fixture::of(RELEASE);
-    fixture.expect(0, "status", "service.yaml");
+    fixture.expect(0, "simulate pass 1s", "service.yaml");
     fixture.replace(WORLD, r#""formatVersion":2"#, r#""formatVersion":99"#);
     assert_state_is_refused(&fixture, &[WORLD, JOURNAL]);
 }

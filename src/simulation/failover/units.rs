@@ -43,14 +43,14 @@ fn the_suffix_of_a_service_hides_no_mistake() {
 }
 
 #[test]
-fn a_unit_that_pacemaker_cannot_manage_is_refused_unless_it_is_deployed() {
+fn a_unit_that_pacemaker_cannot_manage_is_refused() {
     for kind in ["automount", "device", "scope", "slice", "swap", "target"] {
         Cluster::blank(&with(&format!("systemd: app.{kind}"))).assert_refused(&[&format!("manages no {kind} units")]);
     }
     let mut cluster = deployed("app.target.service", "app.target.service");
     assert_shows(&cluster.run("node01", "cibadmin -Q"), &[r#"type="app.target""#]);
     cluster.edit("app.target.service", "app.target");
-    cluster.converge();
+    cluster.assert_refused(&["manages no target units"]);
     cluster.edit("app.target", "sbd");
     cluster.assert_refused(&["starts only with Corosync"]);
 }
