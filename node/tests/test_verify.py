@@ -137,6 +137,17 @@ class Replicas(unittest.TestCase):
         os.link(self.a / "directory/equal", self.a / "old")
         self.assertEqual(self.compare(meanwhile=change), {"/old": "extraLink"})
 
+    def test_a_damaged_page_is_found_while_the_rest_of_its_file_changes(self) -> None:
+        def change() -> None:
+            for replica in self.all:
+                with (replica / "shard").open("r+b") as file:
+                    file.write(os.urandom(4))
+
+        self.write("shard", b"x" * BLOCK)
+        self.assertEqual(self.compare(meanwhile=change), {})
+        self.spoil(self.b / "shard", 8192)
+        self.assertEqual((self.compare(meanwhile=change), self.comparison.busy), ({"/shard": "contents"}, 0))
+
     def test_a_brick_that_does_not_answer_gives_no_verdict(self) -> None:
         self.damage({self.b / "directory/equal": [0]}, errno.ENOTCONN)
         with self.assertRaisesRegex(NoVerdict, "/equal"):

@@ -2,6 +2,7 @@
 
 A change reaches the bricks at different moments. So a mismatch is only a suspect at first. It is dropped as soon as the
 replicas are seen to agree, and is a difference only if nothing about the file changes during all rechecks.
+A file that keeps changing, such as a shard of an image, differs if one of its pages stays different for a minute.
 No change explains a read error, so that is a difference even in a busy file.
 """
 
@@ -15,10 +16,12 @@ from itertools import chain
 from typing import Callable, NamedTuple, Optional
 
 from .contents import data_blocks, read_block
-from .pace import BLOCK, ENTRY_COST, Pace
+from .pace import BLOCK, ENTRY_COST, PAGE, Pace
 from .tree import GONE, Entry, Names, NoVerdict, Tree, printable
 
 RECHECK_PAUSES = (1, 2, 4)
+BUSY_PAUSES = (2, 4, 9, 15, 30)
+"""A write that takes longer to reach a brick leaves a mark, which ends the comparison."""
 MOST_DIFFERENCES = 10_000
 """Further differences are only counted. This also limits the suspects that wait for a recheck."""
 # A name that now belongs to another type of file causes the additional errors.
@@ -222,14 +225,42 @@ class Comparison:
             rechecked = ((self._compare_again(old), old, is_stable) for old, is_stable in suspects)
             suspects = [(new, is_stable and new == old) for new, old, is_stable in rechecked if new]
         require_settled()
+        busy = [it for it, is_stable in suspects if it.kind == "contents" and (not is_stable or it.is_changing())]
+        lasting = self._with_lasting_page(busy, require_settled)
         for suspect, is_stable in unreadable + suspects:
-            if suspect.kind != "unreadable" and (not is_stable or suspect.is_changing()):
+            is_busy = not is_stable or suspect.is_changing()
+            if is_busy and suspect.kind != "unreadable" and suspect.path not in lasting:
                 self.busy += 1
                 self.unsettled.append(suspect)
                 continue
             self.different += 1
             if len(self.differences) < MOST_DIFFERENCES:
                 self.differences.append(suspect)
+
+    def _with_lasting_page(self, busy: Sequence[Mismatch], require_settled: Callable[[], None]) -> set[Names]:
+        """The files in which the replicas keep the same different versions of a page."""
+        left = [(it, pages) for it in busy if (pages := self._different_pages(it))]
+        for seconds in BUSY_PAUSES:
+            if left:
+                self.pace.pause(seconds)
+                require_settled()
+            left = [(it, same) for it, pages in left if (same := pages & self._different_pages(it))]
+        return {it.path for it, _ in left}
+
+    def _different_pages(self, suspect: Mismatch) -> set[int]:
+        """For each page that differs in the suspect's block, a hash of its place and its versions."""
+        blocks = []
+        try:
+            for tree in (it for it in self.trees if it.has_data):
+                tree.forget()
+                with open(tree.open(suspect.path), "rb", buffering=0) as file:
+                    blocks.append(read_block(file.fileno(), suspect.offset, BLOCK) or b"")
+        except OSError as error:
+            self.expect_change(suspect.path, error)
+            return set()
+        self.pace.spend(BLOCK)
+        pages = ((at, *(it[at : at + PAGE] for it in blocks)) for at in range(0, BLOCK, PAGE))
+        return {hash(page) for page in pages if len(set(page[1:])) > 1}
 
     def _compare_again(self, old: Mismatch) -> Optional[Mismatch]:
         self.pace.spend(ENTRY_COST)

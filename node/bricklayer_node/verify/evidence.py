@@ -12,9 +12,8 @@ from contextlib import ExitStack
 
 from .comparison import Comparison, Mismatch
 from .contents import data_blocks
-from .pace import BLOCK
+from .pace import BLOCK, PAGE
 
-PAGE = 4096
 MOST_RANGES = 16
 
 

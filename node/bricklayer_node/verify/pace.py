@@ -4,6 +4,7 @@ import time
 from typing import Callable
 
 BLOCK = 1 << 20
+PAGE = 4096
 ENTRY_COST = 64 << 10
 """Looking up a name counts like reading this many bytes."""
 

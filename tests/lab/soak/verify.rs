@@ -68,7 +68,7 @@ fn a_corrupt_page_in_an_image_is_named_and_never_replaces_the_good_one() {
     let verify = |flags: &[&str]| lab.bricklayer(&[&["volume", "verify", "data00", spec], flags].concat());
     let (good, damaged) = cluster.active_and_standby();
     lab.wait_until_within(Duration::from_secs(300), "node01", HAS_RESULT);
-    lab.psql(VIP, "CREATE TABLE precious AS SELECT 'only' || 'here' AS word");
+    lab.psql(VIP, "CREATE TABLE precious AS SELECT 'only' || 'here' AS word FROM generate_series(1, 900)");
     lab.psql(VIP, "VACUUM FREEZE precious");
     let file = lab.psql(VIP, "SELECT current_setting('data_directory') || '/' || pg_relation_filepath('precious')");
     let file = file.trim();
@@ -79,6 +79,9 @@ fn a_corrupt_page_in_an_image_is_named_and_never_replaces_the_good_one() {
     );
     lab.bricklayer(&["service", "relocate", SERVICE, "--to", damaged, spec]).exits(0);
     lab.sh(damaged, &spoil);
+    // The service keeps writing to the same shard.
+    let write = format!("dd if={file} of={file} bs=8k skip=2 seek=2 count=1 conv=notrunc,fsync status=none");
+    lab.sh(damaged, &format!("systemd-run -u writer sh -c 'while {write}; do sleep 0.5; done'"));
 
     verify(&[]).exits(2).prints(&format!("in {file}")).prints("--save");
     verify(&["--repair"]).exits(2).prints("nothing shows which version is right");
@@ -86,8 +89,9 @@ fn a_corrupt_page_in_an_image_is_named_and_never_replaces_the_good_one() {
     let copy = |node| format!("/var/lib/bricklayer/saved/*/image/{node}*{file}");
     lab.sh(damaged, &format!("grep -q onlyhere {} && grep -q garbage {}", copy(good), copy(damaged)));
     verify(&["--repair", "--from", good]).exits(0).prints("no differences");
+    lab.sh(damaged, "systemctl stop writer");
     lab.bricklayer(&["service", "restart", SERVICE, spec]).exits(0);
-    assert_eq!(lab.psql(VIP, "SELECT word FROM precious").trim(), "onlyhere");
+    assert_eq!(lab.psql(VIP, "SELECT DISTINCT word FROM precious").trim(), "onlyhere");
 }
 
 #[test]
