@@ -15,6 +15,9 @@ volumes:
   data00:
     replica: 2
     bricks: [node01:/glvol00/brick, node02:/glvol00/brick]
+    # Both nodes write to the volume, and nothing fences them. So if they lose contact, each changes its own replica, and
+    # you have to discard one side. An arbiter prevents that (specs/arbiter.yaml), and so does a service that mounts it.
+    lockstep: false
     # The volume options that GlusterFS recommends for databases: no caching, direct I/O.
     profile: db-workload
 

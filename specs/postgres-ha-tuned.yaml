@@ -40,7 +40,7 @@ services:
   service01:
     failoverDomain: dom01
     resources:
-      - ip: {address: 192.168.7.99/24, monitorLink: true}
+      - ip: {address: 192.168.7.99/24}
       - mount: gldata00
       - postgresql:
           dataDir: /gldata00/pgsql

@@ -47,7 +47,7 @@ services:
     failoverDomain: dom01
     autostart: false
     resources:
-      - ip: {address: 192.168.7.99/24, monitorLink: true}
+      - ip: {address: 192.168.7.99/24}
       - mount: gldata00
       - postgresql:
           dataDir: /gldata00/pgsql

@@ -21,9 +21,9 @@ volumes:
     # Each brick is on the file system that is mounted at /glvol00.
     bricks: ['node01:/glvol00/files', 'node02:/glvol00/files', 'node03:/glvol00/files']
 
-# A directory below the one from which nginx serves files by default.
+# A directory below the one from which nginx serves files by default. Its files are in an image on the volume.
 mounts:
-  files: {volume: files, path: /var/www/html/files}
+  files: {volume: files, path: /var/www/html/files, image: {size: 1GiB}}
 
 fenceDevices:
   kvmhost01:

@@ -263,7 +263,7 @@ fn a_restore_of_files_spares_a_repository_and_is_a_problem_while_files_are_missi
     let spec = include_str!("specs/quickstart.yaml")
         .replace(
             "\nvolumes:\n",
-            "\nvolumes:\n  nas: {replica: 2, bricks: [node01:/bricks/data/nas, node02:/bricks/data/nas]}\n",
+            "\nvolumes:\n  nas: {replica: 2, lockstep: false, bricks: [node01:/bricks/data/nas, node02:/bricks/data/nas]}\n",
         )
         .replace("\nmounts:\n", "\nmounts:\n  nas: {volume: nas, path: /mnt/nas}\n");
     fs::write(cluster.0.path().join("c.yaml"), spec + &BACKUP.replace("service: db", "volume: nas")).unwrap();

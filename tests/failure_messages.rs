@@ -87,7 +87,7 @@ transport: simulated
 nodes: {web1: {id: 1}, web2: {id: 2}, arb1: {id: 3}}
 volumes:
   www: {replica: 3, arbiter: 1, bricks: ['web1:/bricks/www/brick', 'web2:/bricks/www/brick', 'arb1:/bricks/www/brick']}
-mounts: {www: {volume: www, path: /srv/www}}
+mounts: {www: {volume: www, path: /srv/www, image: false}}
 fenceDevices:
   ipmi:
     agent: fence_ipmilan

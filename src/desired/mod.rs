@@ -43,7 +43,7 @@ use format::reader::SectionReader;
 use sections::absent::OrAbsent;
 
 pub use rules::check_all;
-pub(crate) use rules::{check_fence_options, check_measured, is_mitigated, secrets};
+pub(crate) use rules::{check_fence_options, check_measured, secrets};
 pub use sections::absent::Absent;
 pub use sections::accounts::Account;
 pub use sections::api_version::ApiVersion;

@@ -7,7 +7,7 @@ use crate::tools::node::NodeFacts;
 
 pub(crate) struct SpecRoles {
     pub(crate) rules: &'static [&'static dyn SpecRules],
-    /// Turns lockstep on for the volumes of a valid spec that suit it.
+    /// Gives the volumes of a valid spec the lockstep and the profile that suit them.
     pub(crate) set_defaults: fn(&mut Spec),
     pub(crate) packages: &'static [&'static dyn Packages],
     pub(crate) daemons: &'static [&'static dyn Daemons],

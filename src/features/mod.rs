@@ -12,6 +12,7 @@ pub(crate) mod addresses;
 pub mod backups;
 pub(crate) mod containers;
 pub(crate) mod controls;
+pub(crate) mod database_storage;
 mod dependencies;
 mod directories;
 pub mod images;
@@ -62,6 +63,7 @@ use backups::Backups;
 use backups::role::DatabaseBackup;
 use containers::Containers;
 use controls::Controls;
+use database_storage::DatabaseStorage;
 use directories::Directories;
 use images::Images;
 use ipv6::Ipv6;
@@ -135,6 +137,7 @@ impl Roles for SpecRoles {
             &postgresql::Servers,
             &MariadbServers,
             &OtherDatabases,
+            &DatabaseStorage,
             &Ipv6,
             &Dependencies,
             &VolumeAccess,
@@ -155,7 +158,10 @@ impl Roles for SpecRoles {
             &Neighbours,
             &Notifications,
         ],
-        set_defaults: lockstep::defaults::set_defaults,
+        set_defaults: |spec| {
+            lockstep::defaults::set_defaults(spec);
+            database_storage::set_defaults(spec);
+        },
         packages: &[&Encryption, &Backups, &Images, &Dependencies, &Containers, &Notifications, &Controls],
         daemons: &[&postgresql::Servers, &Supervisor],
     };
@@ -187,7 +193,7 @@ impl Roles for StateRoles {
             containers::images::state::other_image,
             neighbours::ports::taken,
         ],
-        stages: &[migration::stage::apply, images::state::stage, tls::default::stage],
+        stages: &[migration::stage::apply, images::state::stage, database_storage::stage, tls::default::stage],
     };
 }
 
@@ -195,6 +201,7 @@ impl Roles for PlanRoles {
     const FILLED: &Self = &Self {
         before_storage: &[&Accounts, &package_scratch::assess, &tls::certificates::Certificates],
         before_manager: &[
+            &DatabaseStorage,
             &Images,
             &postgresql::Servers,
             &Directories,
@@ -268,6 +275,7 @@ impl Roles for RequestRoles {
 impl Roles for ReportRoles {
     const FILLED: &Self = &Self {
         problems: &[
+            &DatabaseStorage,
             &postgresql::Servers,
             &MariadbServers,
             &Ipv6,

@@ -4,27 +4,21 @@ use super::backups::Job;
 use crate::desired::other_databases::{databases_on, other_databases};
 use crate::desired::roles::SpecRules;
 use crate::desired::rules::database_volume;
-use crate::desired::rules::services::ServiceResource;
 use crate::desired::{Resource, Spec};
 use crate::model::{BackupName, Findings, SpecPath};
 use crate::observed::PlanContext;
 use crate::report::roles::Notices;
 
 /// Every command prints these warnings, because an ordinary one can do the harm.
-pub(crate) const WARNINGS: [&str; 2] = ["undeclared-database", "live-database-files"];
+pub(crate) const WARNINGS: [&str; 1] = ["live-database-files"];
 
 pub(super) struct OtherDatabases;
 
 impl SpecRules for OtherDatabases {
     fn check(&self, spec: &Spec, findings: &mut Findings) {
         for entry in other_databases(spec) {
-            if entry.resource.settings().is_database() {
-                for (name, _) in entry.service.volumes(spec) {
-                    database_volume::check(spec, name, "db-workload", "a database can read old file sizes", findings);
-                }
-            } else {
-                let (message, hint) = undeclared(&entry);
-                findings.warn(entry.path.clone(), "undeclared-database", message, hint);
+            for (name, _) in entry.service.volumes(spec) {
+                database_volume::check(spec, name, "db-workload", "a database can read old file sizes", findings);
             }
         }
         for (backup, message, hint) in live_copies(spec) {
@@ -36,29 +30,8 @@ impl SpecRules for OtherDatabases {
 /// A run shows only the number of the warnings about its spec.
 impl Notices for OtherDatabases {
     fn notices(&self, cx: &PlanContext<'_>) -> Vec<String> {
-        let mut notices = Vec::new();
-        for entry in other_databases(cx.spec) {
-            if !entry.resource.settings().is_database() {
-                let (message, hint) = undeclared(&entry);
-                notices.push(format!("{message}; {hint}"));
-            }
-        }
-        notices.extend(live_copies(cx.spec).map(|(_, message, hint)| format!("{message}; {hint}")));
-        notices
+        live_copies(cx.spec).map(|(_, message, hint)| format!("{message}; {hint}")).collect()
     }
-}
-
-fn undeclared(ServiceResource { service_name, resource, .. }: &ServiceResource<'_>) -> (String, String) {
-    let name = resource.settings().label();
-    let message = format!(
-        "{name} in service {service_name} looks like a database, and can lose data if bricks change while it runs"
-    );
-    let edit = match resource {
-        Resource::Systemd(_) => format!(", as in `systemd: {{unit: {name}, database: true}}`"),
-        Resource::Lsb(_) => format!(", as in `lsb: {{script: {name}, database: true}}`"),
-        _ => String::new(),
-    };
-    (message, format!("add `database: true` to the resource{edit}, or `database: false` if it is none"))
 }
 
 /// The backups that copy the files of a database while it runs, each with a message and a hint.
@@ -89,14 +62,12 @@ mod tests {
     }
 
     #[test]
-    fn a_well_known_database_gets_warnings_until_the_spec_says_what_it_is() {
+    fn a_well_known_program_is_a_database_unless_the_spec_says_otherwise() {
         for resource in ["systemd: mysql", "lsb: mysql", "ocf: {agent: heartbeat:mysql}"] {
-            assert_shows(&findings(resource), &["looks like a database", "copies the files of mysql"]);
+            assert_shows(&findings(resource), &["copies the files of mysql"]);
         }
         assert!(!findings("systemd: {unit: mysql, database: false}").contains("mysql"));
-        let declared = findings("systemd: {unit: ledger, database: true}");
-        assert_shows(&declared, &["copies the files of ledger", "its clients cache and reorder"]);
-        assert!(!declared.contains("looks like"));
+        assert_shows(&findings("systemd: {unit: ledger, database: true}"), &["copies the files of ledger"]);
     }
 
     #[test]
@@ -105,7 +76,7 @@ mod tests {
             ("ocf: {agent: heartbeat:mysql, parameters: {datadir: /srv/data/shop}}", "/srv/data", true),
             ("systemd: {unit: ledger, database: true}", "/srv/data", true),
             ("systemd: mariadb", "/var/lib/mysql", true),
-            ("systemd: redis", "/srv/data", false),
+            ("systemd: {unit: redis, database: false}", "/srv/data", false),
         ] {
             let spec = spec("replica: 3 | 1a 2a 3a", &format!("{{{resource}}}"))
                 .replace("path: /data", &format!("path: {path}"));

@@ -46,8 +46,6 @@ pub(crate) struct OmittedObjects<'a> {
     pub(crate) findings: Findings,
     /// The spec with omitted cluster objects restored from their definitions in the CIB, or why that is impossible.
     pub(crate) spec: Result<Cow<'a, Spec>, OmissionConflict>,
-    /// The volumes that do not run in lockstep although the spec allows it, each with the reason.
-    pub(crate) without_lockstep: BTreeMap<VolumeName, String>,
     /// The cluster that the nodes belong to, if the spec is that of another one.
     pub(crate) other_cluster: Option<ClusterName>,
 }
@@ -59,12 +57,7 @@ impl<'a> OmittedObjects<'a> {
         let text = cib.as_ref().and_then(|cib| cib.saved_services()).map(str::to_owned);
         if let Some(version) = text.as_deref().and_then(saved_spec::newer_version) {
             let spec = Err(OmissionConflict::newer_format(cx.spec, version));
-            return Self {
-                findings: completion.findings,
-                spec,
-                without_lockstep: BTreeMap::new(),
-                other_cluster: None,
-            };
+            return Self { findings: completion.findings, spec, other_cluster: None };
         }
         let saved = cx.memo().call(|text: &Option<String>| SavedSpec::read(text.as_deref()?), text);
         // A spec without a cluster manager may share its nodes with one that has it.
@@ -75,13 +68,13 @@ impl<'a> OmittedObjects<'a> {
         if let Some(cib) = &cib {
             resource_ids::keep_deployed(cib, &mut completion.spec);
         }
-        let without_lockstep = Lockstep.choose(cx, cib.as_deref(), &mut completion.spec);
+        Lockstep.choose(cx, cib.as_deref(), &mut completion.spec);
         completion.mounts(cx);
         completion.volumes(cx);
         completion.peers(cx);
         StateRoles::get().stages.iter().for_each(|stage| stage(cx, &mut completion.spec));
         let CompletedSpec { spec, findings } = completion;
-        Self { findings, spec: conflict.map_or(Ok(spec), Err), without_lockstep, other_cluster }
+        Self { findings, spec: conflict.map_or(Ok(spec), Err), other_cluster }
     }
 }
 

@@ -1,7 +1,6 @@
 //! What features add to the observed state.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 
 use super::PlanContext;
 use super::closed_gate::ClosedGate;
@@ -62,10 +61,8 @@ pub(crate) trait DependencyState: Sync {
 
 /// The state of the volumes in lockstep.
 pub(crate) trait LockstepState: Sync {
-    /// Decides which volumes of `spec` run in lockstep now. Returns those to which the default does not apply, each with
-    /// the reason.
-    fn choose(&self, cx: &PlanContext<'_>, cib: Option<&Cib>, spec: &mut Cow<'_, Spec>)
-    -> BTreeMap<VolumeName, String>;
+    /// Decides which volumes of `spec` run in lockstep now.
+    fn choose(&self, cx: &PlanContext<'_>, cib: Option<&Cib>, spec: &mut Cow<'_, Spec>);
 
     /// Whether Pacemaker mounts the volume with the agent of the protocol.
     fn has_agent(&self, cib: &Cib, volume: &VolumeName) -> bool;

@@ -39,7 +39,8 @@ fn is_deployed(cx: &PlanContext<'_>, error: &Finding) -> Option<bool> {
     let cib = seen.as_ref().and_then(Observed::known).map(|pacemaker| &*pacemaker.cib);
     if let ["volumes", name, ..] = keys(error)[..] {
         let (name, _) = cx.spec.volumes.get_key_value(name)?;
-        return Some(volume_exists(cx, name)? && !cib.is_some_and(|cib| leaves_lockstep(cx.spec, cib, name)));
+        let is_edited = |cib| leaves_lockstep(cx.spec, cib, name) || is_caused_by_edit(cx.spec, cib, error);
+        return Some(volume_exists(cx, name)? && !cib.is_some_and(is_edited));
     }
     match cib {
         Some(cib) => Some(is_configured(cx.spec, cib, error)? && !is_caused_by_edit(cx.spec, cib, error)),
@@ -75,7 +76,7 @@ fn is_configured(spec: &Spec, cib: &Cib, error: &Finding) -> Option<bool> {
         }
         ["services", name, ..] => cib.resource(name).is_some(),
         ["mounts", name, ..] => !cib.mounts_of(spec.mounts.get(name)?.volume.as_str()).is_empty(),
-        _ => cib.saved_services().is_some() || cib.configuration.child("resources")?.children.first().is_some(),
+        _ => cib.saved_services().is_some() || !cib.configuration.child("resources")?.children.is_empty(),
     })
 }
 
@@ -88,6 +89,7 @@ fn is_caused_by_edit(spec: &Spec, cib: &Cib, error: &Finding) -> bool {
     let has_object = |saved: &SavedSpec| match keys(error)[..] {
         ["services", name, ..] => saved.services.contains_key(name),
         ["mounts", name, ..] => saved.mounts.contains_key(name),
+        ["volumes", name, ..] => saved.volumes.contains_key(name),
         _ => true,
     };
     saved.filter(has_object).is_some_and(|saved| !has_error(saved))

@@ -1,7 +1,5 @@
 //! What features add to `status` and to the runbook.
 
-use std::collections::BTreeMap;
-
 use crate::desired::{Service, Spec, Volume};
 use crate::model::Roles;
 use crate::model::{Chapter, Instruction, LockstepStatus, NodeName, ServiceName, Status, VolumeName};
@@ -63,9 +61,6 @@ pub(crate) trait LockstepReport: Sync {
 
     /// Adds why the cluster is degraded, and notices.
     fn add_reasons(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>);
-
-    /// A notice for each volume with two replicas that does not run in lockstep.
-    fn uncovered_volumes(&self, spec: &Spec, reasons: &BTreeMap<VolumeName, String>) -> Vec<String>;
 }
 
 /// The volumes in lockstep in the runbook.

@@ -20,6 +20,7 @@ volumes:
     replica: 2
     clients: ['*']
     verify: never
+    lockstep: false
     bricks: [node01:/bricks/data/brick, node02:/bricks/data/brick]
     options: {network.ping-timeout: 42, client.tcp-user-timeout: 0, performance.cache-size: 64MB}
 mounts:
@@ -31,7 +32,7 @@ services:
   g_db:
     healGate: off
     resources:
-      - ip: {id: vip, address: 192.168.7.99/24, timeouts: {start: 20s, stop: 20s, monitor: 20s}}
+      - ip: {id: vip, address: 192.168.7.99/24, monitorLink: false, timeouts: {start: 20s, stop: 20s, monitor: 20s}}
       - mount: {name: data, id: fs.data, timeouts: {start: 20s, stop: 20s, monitor: 40s}}
 exceptions: {operation-timeout: as in the existing cluster}
 ";

@@ -82,6 +82,6 @@ fn a_database_does_not_start_with_an_access_line_that_refers_to_a_missing_file()
 
 #[test]
 fn an_interface_that_gives_its_link_monitor_an_invalid_id_is_refused() {
-    let text = replaced(SMALL, "/24}", "/24, interface: eth0.7@eth0, monitorLink: true}");
+    let text = replaced(SMALL, "/24}", "/24, interface: eth0.7@eth0}");
     assert_shows(&validate(&text), &["error[bad-id]", "write only the part before `@`"]);
 }

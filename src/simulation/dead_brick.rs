@@ -25,7 +25,7 @@ corosync: {{token: 3s, start: {start}}}
 volumes:
   data: {{{volume}}}
 mounts:
-  data: {{volume: data, path: /mnt/data}}
+  data: {{image: false, volume: data, path: /mnt/data}}
 fenceDevices:
   hypervisor:
     agent: fence_virsh

@@ -18,7 +18,7 @@ fenceDevices:
     options: {username: admin}
     perNode: {node01: {ip: 192.168.8.101}, node02: {ip: 192.168.8.102}}
 services:
-  web: {resources: [{ip: {address: 192.168.7.99/24, interface: eth0, monitorLink: true}}]}
+  web: {resources: [{ip: {address: 192.168.7.99/24, interface: eth0}}]}
 ";
 
 /// A deployed cluster whose nodes have lost `package`, and have probed all resources again.

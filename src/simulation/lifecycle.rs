@@ -87,7 +87,7 @@ impl RandomVolume {
         let absent: Vec<&str> =
             self.used.iter().filter(|it| with_absent && !present.contains(it)).map(String::as_str).collect();
         let arbiter = if self.has_arbiter { ", arbiter: 1" } else { "" };
-        let lockstep = if self.lockstep_nodes().is_empty() { "" } else { ", lockstep: true" };
+        let lockstep = if self.lockstep_nodes().is_empty() { ", lockstep: false" } else { ", lockstep: true" };
         format!("replica: {size}{arbiter}{lockstep} | {} | {}", present.join(" "), absent.join(" "))
     }
 }

@@ -28,7 +28,7 @@ volumes:
   data: {replica: 2, lockstep: false, bricks: [node01:/bricks/data/brick, node02:/bricks/data/brick]}
   lone: {bricks: [node03:/bricks/lone/brick]}
 mounts:
-  data: {volume: data, path: /data}
+  data: {image: false, volume: data, path: /data}
 fenceDevices:
   hypervisor:
     agent: fence_virsh

@@ -35,11 +35,14 @@ pub fn spec(volume: &str, resources: &str) -> String {
     let mut parts = volume.split('|');
     let [shape, present, absent] = [(); 3].map(|()| parts.next().unwrap_or_default().trim());
     let shape = if shape.is_empty() { String::new() } else { format!("{shape}, ") };
+    // Without a service, two replicas cannot run in lockstep.
+    let is_shared = shape.starts_with("replica: 2") && !shape.contains("lockstep") && resources.is_empty();
+    let shape = if is_shared { format!("{shape}lockstep: false, ") } else { shape };
     let storage = format!(
         "apiVersion: bricklayer/v1\ncluster: test\ntransport: simulated\n\
          nodes: {{n1: {{id: 1}}, n2: {{id: 2}}, n3: {{id: 3}}, n4: {{id: 4}}}}\n\
          volumes:\n  data: {{{shape}bricks: [{}], absentBricks: [{}]}}\n\
-         mounts:\n  data: {{volume: data, path: /data}}\n",
+         mounts:\n  data: {{volume: data, path: /data, image: false}}\n",
         bricks(present),
         bricks(absent)
     );
@@ -182,7 +185,7 @@ fn a_service_does_not_stop_for_a_change_that_is_not_allowed() {
 #[test]
 fn a_database_stops_for_a_new_brick_or_translator() {
     let grown = "replica: 3 | 1a 2a 3a 2b 3b 4b";
-    for to in [grown, "replica: 3, profile: postgresql | 1a 2a 3a"] {
+    for to in [grown, "replica: 3, profile: none | 1a 2a 3a"] {
         let cluster = changing("replica: 3 | 1a 2a 3a", to, DATABASE);
         assert_shows(&apply_allowing(&cluster, &[]), &["service db must stop for it"]);
         let report = cluster.apply();
@@ -196,7 +199,7 @@ fn a_database_stops_for_a_new_brick_or_translator() {
 #[ignore = "a slow variation; `tests/soak/simulation` runs it"]
 fn any_resource_that_is_declared_as_a_database_stops_for_a_new_brick_and_a_rebalance() {
     let resources = |keys| format!("{{mount: data}}, {{ocf: {{agent: heartbeat:Dummy{keys}}}}}");
-    let mut cluster = with_files(&spec("replica: 3 | 1a 2a 3a", &resources("")));
+    let mut cluster = with_files(&spec("replica: 3, profile: db-workload | 1a 2a 3a", &resources("")));
     cluster.set_spec(&spec("replica: 3 | 1a 2a 3a", &resources(", database: true")));
     let report = harness::run_allowed(&cluster.sim, &cluster.spec, None, &Allow([].into())).unwrap();
     assert_eq!(report.verdict, Verdict::UpToDate);

@@ -91,8 +91,9 @@ fn an_omitted_service_keeps_running_and_fails_over_until_it_is_set_to_absent() {
 #[test]
 fn an_omitted_resource_blocks_the_cib_change_if_its_definition_was_never_saved() {
     let unfenced = CLUSTER.split("fenceDevices:").next().unwrap().to_owned() + "fencing: {none: a test}\n";
+    let without_lockstep = DATA.replace("replica: 2", "replica: 2, lockstep: false");
     let cases = [
-        (unfenced.as_str(), vec![DATA, SERVICES, DB], "fence device hypervisor"),
+        (unfenced.as_str(), vec![without_lockstep.as_str(), SERVICES, DB], "fence device hypervisor"),
         (CLUSTER, vec![SERVICES], "service db"),
     ];
     for (cluster, rest, resource) in cases {
@@ -129,8 +130,9 @@ fn a_renamed_service_does_not_take_the_address_of_the_running_one() {
 
 #[test]
 fn a_volume_stays_sharded_when_its_profile_is_removed() {
-    let spec_with =
-        |profile: &str| parse(&[CLUSTER, &DATA.replace("{replica: 2,", &format!("{{{profile} replica: 2,"))]);
+    let spec_with = |profile: &str| {
+        parse(&[CLUSTER, &DATA.replace("{replica: 2,", &format!("{{{profile} replica: 2, lockstep: false,"))])
+    };
     let sim = Simulated::new(cluster_gen::blank([&spec_with("")]));
     assert_eq!(apply(&sim, &spec_with("profile: virt,")), Some(Verdict::UpToDate));
     let removed = plan(&sim, &spec_with(""));
@@ -316,7 +318,7 @@ fn a_hosts_entry_stays_while_a_peer_or_a_brick_uses_its_name() {
         let head = "apiVersion: bricklayer/v1\ncluster: test\ntransport: simulated\nhosts: managed\n";
         parse(&[head, &format!("nodes: {{{}}}\n", nodes.join(", ")), rest])
     };
-    let data = "volumes: {data: {replica: 2, bricks: [node01:/b/1/b, node02:/b/1/b]}}\n";
+    let data = "volumes: {data: {replica: 2, lockstep: false, bricks: [node01:/b/1/b, node02:/b/1/b]}}\n";
     let more = "  more: {options: {performance.cache-size: 64MB}, bricks: [node03:/b/1/b]}\n";
     let all = spec_with(&[1, 2, 3], &format!("{}\n{more}", data.replace("{data:", "\n  data:").replace("]}}", "]}")));
     let sim = Simulated::new(cluster_gen::blank([&all]));
@@ -359,7 +361,8 @@ fn a_forgotten_service_keeps_running_and_is_no_longer_managed() {
     );
 
     assert_eq!(harness::run(&sim, &remaining, forget("db")).unwrap().verdict, Verdict::UpToDate);
-    assert_eq!(managed(&sim), (vec!["hypervisor".to_owned(), "web".to_owned()], true));
+    let others = ["hypervisor", "link-eth0-all", "web", "web-ethmonitor-eth0"];
+    assert_eq!(managed(&sim), (others.map(String::from).to_vec(), true));
     assert_eq!(omitted(&plan(&sim, &remaining)), ["volume data"]);
     assert_eq!(apply(&sim, &remaining), Some(Verdict::UpToDate));
     assert_eq!(nodes_running(&sim, "db"), ["node01"]);
@@ -371,7 +374,8 @@ fn a_forgotten_service_keeps_running_and_is_no_longer_managed() {
 #[test]
 fn mounting_the_volume_of_a_removed_service_on_all_nodes_is_disruptive() {
     let sim = create_cluster();
-    let removed = parse(&[CLUSTER, DATA, SERVICES, "  db: {state: absent}\n"]);
+    let shared = DATA.replace("replica: 2", "replica: 2, lockstep: false");
+    let removed = parse(&[CLUSTER, &shared, SERVICES, "  db: {state: absent}\n"]);
     let is_mount = |step: &&crate::model::PlannedStep| step.id.0.starts_with("mount/data/");
     let first = plan(&sim, &removed);
     let mounts: Vec<_> = first.steps.iter().filter(is_mount).collect();

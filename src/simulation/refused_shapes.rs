@@ -29,7 +29,7 @@ nodes: {{n1: {{id: 1}}, n2: {{id: 2}}, n3: {{id: 3}}, n4: {{id: 4}}}}
 volumes:
   data: {{{shape}}}
 mounts:
-  data: {{volume: data, path: /data}}
+  data: {{image: false, volume: data, path: /data}}
 fenceDevices:
   hv: {{agent: fence_virsh, options: {{ip: 192.168.8.1, username: root}}, plugs: {{n1: a, n2: b, n3: c, n4: d}}}}
 services:
@@ -91,7 +91,7 @@ fn a_refused_change_of_one_volume_does_not_block_the_repairs_that_another_one_ne
 
 #[test]
 fn the_first_plan_to_delete_a_volume_takes_it_out_of_the_unit_that_waits_for_its_heal() {
-    let old = "  old: {replica: 2, bricks: [n1:/a/old/b, n2:/a/old/b]}\n";
+    let old = "  old: {replica: 2, lockstep: false, bricks: [n1:/a/old/b, n2:/a/old/b]}\n";
     let text = spec(SHAPES[2]).replace("volumes:\n", &format!("corosync: {{start: afterHeal}}\nvolumes:\n{old}"));
     let mut cluster = Cluster::deployed(&text);
     cluster.edit(old, "  old: {state: absent}\n");

@@ -85,6 +85,7 @@ fn volume(rng: &mut Rng, spec: &Spec, name: &VolumeName) -> Volume {
         _ => VolumeState::Absent,
     };
     Volume {
+        profile_by_default: None,
         replica: layout.replica,
         arbiter: layout.arbiter,
         disperse: layout.disperse,

@@ -29,7 +29,7 @@ pub use folder::{Listing, SkippedFile};
 pub use schema::SCHEMA;
 pub use writer::{Comments, write};
 
-use crate::desired::{self, Spec};
+use crate::desired::Spec;
 use crate::input::{self, DecodeError, InputKind};
 use crate::model::{ClusterName, Findings, Located, Position, Severity, Source, SpecPath, SpecText, WrittenText};
 use yaml_tree::{YamlValue, located_error, position_at};
@@ -48,14 +48,6 @@ pub struct LoadedSpec {
 }
 
 impl LoadedSpec {
-    /// The number of warnings, without those about risks that the spec already mitigates. Only `validate` shows those.
-    #[must_use]
-    pub fn open_warnings(&self) -> usize {
-        let is_open =
-            |located: &&Located| self.spec.as_ref().is_none_or(|spec| !desired::is_mitigated(spec, &located.finding));
-        self.findings.iter().filter(is_open).count()
-    }
-
     /// Adds findings that do not follow from the text alone. With an error, the spec is no longer valid.
     pub fn add(&mut self, findings: Findings) {
         if findings.0.is_empty() {

@@ -15,7 +15,7 @@ pub(super) fn check(parsed: &mut ParsedSpec, root: &YamlNode) -> Vec<Located> {
     // A cluster may have to stay without lockstep, so the spec must also be valid without that default.
     if !findings.has_errors() && parsed.invalid.is_empty() {
         (SpecRoles::get().set_defaults)(&mut parsed.spec);
-        if parsed.spec.volumes.values().any(|volume| volume.lockstep_by_default) {
+        if parsed.spec.volumes.values().any(|it| it.lockstep_by_default || it.profile_by_default.is_some()) {
             findings = desired::check_all(&parsed.spec);
         }
     } else if !parsed.spec.services.is_empty() || has_invalid_entry(&parsed.invalid, "services") {
@@ -59,6 +59,7 @@ pub(super) fn follows_from(finding: &Finding, invalid: &BTreeSet<SpecPath>) -> b
         "unknown-domain" => has_invalid("failoverDomains"),
         "unknown-fence-device" => has_invalid("fenceDevices"),
         "no-fencing" | "unfenced-node" | "lockstep-fencing" | "controller-only" => has_invalid_fencing(),
+        "replica-2" => has_invalid_fencing() || ["mounts", "services"].into_iter().any(has_invalid),
         "failback-before-heal" => is_invalid("corosync"),
         "even-votes" | "watchdog-votes" => is_invalid("quorumDevice") || is_invalid("nodes"),
         "unmatched-access" => is_invalid("tls"),
@@ -68,6 +69,8 @@ pub(super) fn follows_from(finding: &Finding, invalid: &BTreeSet<SpecPath>) -> b
         | "container-volume"
         | "compose-storage"
         | "lockstep-mount"
+        | "database-storage"
+        | "plain-mount"
         | "nothing-to-do" => ["volumes", "mounts", "services"].into_iter().any(has_invalid),
         _ => false,
     };

@@ -159,7 +159,7 @@ mod tests {
     use super::*;
     use crate::spec;
 
-    const TEXT: &str = "apiVersion: bricklayer/v1\ncluster: shop\ntransport: simulated\nnodes:\n  node01: {}\n  node02: {}\nvolumes:\n  data:\n    replica: 2\n    bricks: [node01:/bricks/data/brick, node20:/bricks/data/brick]\n";
+    const TEXT: &str = "apiVersion: bricklayer/v1\ncluster: shop\ntransport: simulated\nnodes:\n  node01: {}\n  node02: {}\nvolumes:\n  data:\n    replica: 2\n    bricks: [node01:/bricks/data/brick, node20:/bricks/data/brick]\n    lockstep: false\n    options: {cluster.quorum-type: auto}\n";
 
     #[test]
     fn a_finding_is_drawn_with_place_line_caret_and_hint() {

@@ -151,7 +151,7 @@ impl SpecFiles {
 
     fn parse(&self, path: &Path, bytes: Vec<u8>) -> Result<Spec, Problem> {
         let loaded = spec::in_folder(&path.display().to_string(), bytes, SpecFolder::of(path));
-        let open_warnings = loaded.open_warnings();
+        let open_warnings = loaded.findings.len();
         let LoadedSpec { spec, source: _, findings } = loaded;
         let Some(spec) = spec else {
             return Err(Problem::Invalid(findings.iter().filter(|l| is_error(l)).map(one_line).collect()));

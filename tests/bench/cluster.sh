@@ -46,6 +46,7 @@ prepare() {
     -e "s|scram-sha-256|trust|; s|./fence_virsh_key|$keys/fence_key|" "$ROOT/specs/lockstep.yaml" >"$WORK/spec.yaml"
   if ((REPLICAS == 3)); then
     sed -i -e '/^  node02:/{p; s/node02/node03/g; s/id: 2/id: 3/; s/8\.12/8.13/}; s/replica: 2/replica: 3/' \
+      -e 's|^    path: /gldata00$|&\n    image: false|' \
       -e 's|brick]|brick, node03:/glvol00/brick]|; s/gluster}/gluster, node03: RHCSvm03-gluster}/' "$WORK/spec.yaml"
   fi
 }

@@ -124,7 +124,7 @@ impl Folder {
 
     fn add_wide_volume(&self) {
         let bricks = "node01:/b/1/brick, node02:/b/1/brick, node01:/b/2/brick, node02:/b/2/brick";
-        self.edit("\nvolumes:", &format!("\nvolumes:\n  wide: {{replica: 2, bricks: [{bricks}]}}"));
+        self.edit("\nvolumes:", &format!("\nvolumes:\n  wide: {{replica: 2, lockstep: false, bricks: [{bricks}]}}"));
         self.prepare(&["apply --yes"]);
     }
 

@@ -453,6 +453,7 @@ pub const PAIR: &str = "\
 volumes:
   data00:
     replica: 2
+    lockstep: false
     bricks: [node01:/glvol00/brick, node02:/glvol00/brick]
     options: {network.ping-timeout: 7}
 mounts:

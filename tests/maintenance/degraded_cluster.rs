@@ -86,7 +86,7 @@ fn recovering_one_service_does_not_start_another_one_on_its_stale_replica() {
     let bricks = "[node01:/bricks/files/brick, node02:/bricks/files/brick]";
     let text = fs::read_to_string(QUICKSTART)
         .expect("the quickstart exists")
-        .replace("\nvolumes:\n", &format!("\nvolumes:\n  files: {{replica: 2, bricks: {bricks}}}\n"))
+        .replace("\nvolumes:\n", &format!("\nvolumes:\n  files: {{replica: 2, lockstep: false, bricks: {bricks}}}\n"))
         .replace("\nmounts:\n", "\nmounts:\n  files: {volume: files, path: /files}\n")
         .replace("\nservices:\n", "\nservices:\n  web: {healGate: off, resources: [{mount: files}]}\n");
     let spec = folder.path().join("spec.yaml");

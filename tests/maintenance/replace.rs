@@ -101,7 +101,7 @@ apiVersion: bricklayer/v1
 cluster: sets
 transport: simulated
 nodes: {node01: {}, node02: {}, node03: {}}
-volumes: {vol: {replica: 2, bricks: [node01:/b/a/1, node02:/b/a/1, node02:/b/b/2, node03:/b/b/2]}}
+volumes: {vol: {replica: 2, lockstep: false, bricks: [node01:/b/a/1, node02:/b/a/1, node02:/b/b/2, node03:/b/b/2]}}
 ";
 
 fn with_moved_bricks(file: &str) -> String {

@@ -89,7 +89,7 @@ pub fn read_for_plan(ui: &mut Ui, file: &Path) -> Result<Spec, CliError> {
 }
 
 fn accept(ui: &mut Ui, file: &Path, loaded: LoadedSpec) -> Result<Spec, CliError> {
-    let open_warnings = loaded.open_warnings();
+    let open_warnings = loaded.findings.len();
     let LoadedSpec { spec, source, findings } = loaded;
     let name = &source.name;
     let Some(spec) = spec else {

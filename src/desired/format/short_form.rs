@@ -50,6 +50,11 @@ impl<'de, T, M: MapReader<'de, T>> Visitor<'de> for WordOrMap<T, M> {
         (self.word)(text).map_err(InvalidValue::into_error)
     }
 
+    /// The CIB has the spec as JSON, in which `false` is no word.
+    fn visit_bool<E: Error>(self, value: bool) -> Result<T, E> {
+        self.visit_str(&value.to_string())
+    }
+
     fn visit_map<A: MapAccess<'de>>(self, entries: A) -> Result<T, A::Error> {
         self.map.read(entries)
     }

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::files::ProgramFiles;
 use super::health_check::HealthCheck;
+use super::known_databases::is_well_known;
 use super::resource_type::{
     FileAccess, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts, package_names, secrets_in,
 };
@@ -72,8 +73,8 @@ pub struct Container {
     /// A check that the program answers. It runs on the node: `{http: "http://192.168.7.83/"}`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub check: Option<HealthCheck>,
-    /// `true` if the program is a database. bricklayer then checks its volumes and their backups. `false` ends the warning
-    /// about a well-known database.
+    /// Whether the program is a database. A database needs a replicated volume, which gets safe options, and it stops
+    /// while bricks are added or files move. By default, bricklayer recognises the well-known databases by their names.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub database: Option<bool>,
     /// The id of the resource in Pacemaker. By default, it follows from the names of the service and of the container:
@@ -170,7 +171,8 @@ impl ResourceType for Container {
     }
 
     fn is_database(&self) -> bool {
-        self.database == Some(true)
+        let name = repository(&self.image).rsplit('/').next().unwrap_or_default();
+        self.database.unwrap_or_else(|| is_well_known(name) || ["mongo", "postgres"].contains(&name))
     }
 
     fn secrets(&self, path: &SpecPath) -> Vec<LocatedSecret<'_>> {

@@ -15,7 +15,7 @@ use crate::tools::node::helpers::{self, Helper};
 ///
 /// ```yaml
 /// resources:
-///   - ip: {address: 192.168.7.99/24, monitorLink: true}
+///   - ip: {address: 192.168.7.99/24}
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -26,8 +26,9 @@ pub struct Ip {
     /// The network interface: `eth0`. By default, the interface that has a route to the address.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub interface: Option<AgentName>,
-    /// Whether the service moves to another node if the network interface loses its link. The default is `false`.
-    #[serde(default)]
+    /// Whether the service moves to another node if the network interface has had no link for 10 to 20 seconds. If no
+    /// node has a link, the service keeps running. The default is `true`.
+    #[serde(default = "default_monitor_link")]
     pub monitor_link: bool,
     /// The id of the resource in Pacemaker. By default, it follows from the names of the service and of the resource
     /// type: `service01-ip`.
@@ -36,6 +37,10 @@ pub struct Ip {
     /// How long operations on the address may take.
     #[serde(default)]
     pub timeouts: Timeouts,
+}
+
+fn default_monitor_link() -> bool {
+    true
 }
 
 impl ResourceType for Ip {

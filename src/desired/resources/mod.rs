@@ -7,6 +7,7 @@ pub(crate) mod directory;
 pub(crate) mod files;
 pub(crate) mod health_check;
 pub(crate) mod ip;
+pub(crate) mod known_databases;
 pub(crate) mod lsb;
 pub(crate) mod mariadb;
 pub(crate) mod mount;

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::files::ProgramFiles;
 use super::health_check::HealthCheck;
+use super::known_databases::is_well_known;
 use super::resource_type::{
     FileAccess, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts, secrets_in,
 };
@@ -52,8 +53,8 @@ pub struct Ocf {
     /// A check that the program answers: `{tcp: 80}`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub check: Option<HealthCheck>,
-    /// `true` if the program is a database. bricklayer then stops the service while bricks are added or files move, and
-    /// checks its heal gate, its volumes and their backups. `false` ends the warning about a well-known database.
+    /// Whether the program is a database. A database needs a replicated volume, which gets safe options, and it stops
+    /// while bricks are added or files move. By default, bricklayer recognises the well-known databases by their names.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub database: Option<bool>,
     /// How long operations on the resource may take.
@@ -103,7 +104,7 @@ impl ResourceType for Ocf {
     }
 
     fn is_database(&self) -> bool {
-        self.database == Some(true)
+        self.database.unwrap_or_else(|| is_well_known(self.label()))
     }
 
     fn secrets(&self, path: &SpecPath) -> Vec<LocatedSecret<'_>> {

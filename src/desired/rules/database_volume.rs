@@ -1,6 +1,6 @@
 //! Checks that a volume with database files has the options that a database needs.
 
-use crate::desired::Spec;
+use crate::desired::{Profile, Spec};
 use crate::model::{Findings, SpecPath, VolumeName};
 use crate::tools::gluster_options;
 
@@ -17,9 +17,16 @@ pub(crate) fn check(spec: &Spec, name: &VolumeName, profile: &str, stale_sizes: 
     let path = SpecPath::of(["volumes"]).at(name);
     let options = volume.configured_options();
     if options.get(FAVORITE_CHILD).is_some_and(|policy| !policy.eq_ignore_ascii_case("none")) {
-        let message = "this resolves a split-brain file by file, and mixes the files of two versions of the database";
+        let message = format!(
+            "`{FAVORITE_CHILD}` resolves a split-brain of volume {name} file by file, and mixes the files of two versions \
+             of the database"
+        );
         let hint = "remove it; after a split-brain, `bricklayer service recover` keeps one complete replica";
-        findings.error(path.at("options").at(FAVORITE_CHILD), "favorite-child", message, hint);
+        findings.error_if_new(path.at("options").at(FAVORITE_CHILD), "favorite-child", message, hint);
+    }
+    // The default profile is not set yet, or the spec says that it wants none.
+    if volume.profile.or(volume.profile_by_default).is_none_or(|profile| profile == Profile::None) {
+        return;
     }
     let differs = |(option, value): &&(&str, &str)| {
         !options.get(*option).is_some_and(|configured| gluster_options::same(option, configured, value))

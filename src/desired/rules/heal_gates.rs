@@ -35,7 +35,7 @@ fn check_service(spec: &Spec, name: &ServiceName, service: &Service, findings: &
                      and the replicas could contain two different histories of the database"
                 );
                 let hint = "remove `healGate`, or write why data may be lost: `acceptDataLoss: \"the reason\"`";
-                findings.error(path.at("healGate"), "open-heal-gate", message, hint);
+                findings.error_if_new(path.at("healGate"), "open-heal-gate", message, hint);
             }
         }
         _ => {}

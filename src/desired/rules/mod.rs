@@ -28,7 +28,6 @@ pub(crate) use cross_checks::check_measured;
 pub(crate) use fence_options::check_fence_options;
 
 pub(crate) use secrets::{invalid_ca, secrets};
-pub(crate) use volumes::is_mitigated;
 
 use super::Spec;
 use super::roles::SpecRoles;

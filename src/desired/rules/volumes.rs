@@ -5,13 +5,9 @@ use std::collections::BTreeMap;
 
 use super::nodes;
 use super::volume_options::{check_options, check_pool_options, check_quota};
-use crate::desired::timing::{self, FenceTimes, Seconds};
-use crate::desired::{Brick, HealGate, MountState, Profile, Service, Spec, Volume, VolumeState};
-use crate::model::{Finding, Findings, NodeName, SpecPath, VolumeName};
+use crate::desired::{Brick, Profile, Spec, Volume, VolumeState};
+use crate::model::{Findings, NodeName, SpecPath, VolumeName};
 use crate::tools::gluster::names::RESERVED_VOLUMES;
-
-/// The code of the warning about volumes with two replicas.
-const TWO_REPLICAS: &str = "replica-2";
 
 /// The maximum length of a file name (`NAME_MAX` in Linux).
 const NAME_MAX: usize = 255;
@@ -184,13 +180,11 @@ fn check_sets(volume: &Volume, sets: BrickSets, path: &SpecPath, findings: &mut 
 
 /// Warns about configurations that work, but cause problems later.
 fn warn_about_risks(spec: &Spec, volume: &Volume, path: &SpecPath, findings: &mut Findings) {
-    // The volume of a removed service only keeps its data.
-    let mut mounts =
-        spec.mounts.values().filter(|it| path.0.get(1).is_some_and(|name| it.volume.as_str() == name)).peekable();
-    let is_retired = mounts.peek().is_some() && mounts.all(|it| it.state == MountState::Absent);
-    if volume.replica == Some(2) && volume.disperse.is_none() && !volume.uses_lockstep() && !is_retired {
+    if volume.replica == Some(2) && volume.lockstep == Some(false) && !volume.may_diverge() {
+        let message = "with two replicas and client quorum, writes fail after the loss of the first brick of a set, and no \
+                       service can fail over";
         let hint = "add an arbiter to each set: a third brick that stores no data, with `replica: 3` and `arbiter: 1`";
-        findings.warn(path.at("replica"), TWO_REPLICAS, two_replicas(spec, volume), hint);
+        findings.warn(path.at("replica"), "replica-2", message, hint);
     }
     if volume.replica.is_none() && volume.disperse.is_none() && !volume.bricks.is_empty() {
         let message = "each file is on a single brick, and is lost with it";
@@ -215,45 +209,6 @@ fn warn_about_risks(spec: &Spec, volume: &Volume, path: &SpecPath, findings: &mu
         };
         let message = format!("if half of the {nodes} nodes fail, server quorum stops the bricks of the other half");
         findings.warn(position, "even-pool", message, "add another node; it does not need bricks");
-    }
-}
-
-/// Whether `finding` is the split-brain warning for two replicas, and the spec already minimizes that risk: the volume
-/// is used only by services that refuse stale replicas (`healGate: strict`), and a lost node is fenced before it writes
-/// alone. `validate` explains the remaining risk.
-pub(crate) fn is_mitigated(spec: &Spec, finding: &Finding) -> bool {
-    let name = finding.path.0.get(1).filter(|_| finding.code == TWO_REPLICAS);
-    let mut volumes = spec.volumes.iter();
-    let Some((name, volume)) = volumes.find(|(volume, _)| Some(volume.as_str()) == name.map(String::as_str)) else {
-        return false;
-    };
-    let times = FenceTimes::new();
-    let is_fenced_in_time = timing::time_to_fence(spec, volume, &times)
-        .is_some_and(|time_to_fence| time_to_fence.total() < timing::ping_timeout(spec, volume, &times));
-    let mut mounts = spec.mounts.iter().filter(|(_, mount)| mount.volume == *name).peekable();
-    let is_only_used_by_services = mounts.peek().is_some() && mounts.all(|(mount, _)| spec.is_managed(mount));
-    let uses_it = |service: &&Service| service.volumes(spec).any(|(used, _)| used == name);
-    let mut services = spec.present_services().map(|(_, service)| service).filter(uses_it);
-    is_fenced_in_time && is_only_used_by_services && services.all(|service| service.heal_gate == HealGate::Strict)
-}
-
-/// Describes the risk of two replicas, and how far fencing reduces it.
-fn two_replicas(spec: &Spec, volume: &Volume) -> String {
-    if !volume.may_diverge() {
-        return "with two replicas and client quorum, writes fail after the loss of the first brick of a set, and no \
-                service can fail over"
-            .to_owned();
-    }
-    let times = FenceTimes::new();
-    match timing::time_to_fence(spec, volume, &times) {
-        Some(time_to_fence) => format!(
-            "with two replicas, only timely fencing prevents a split-brain: a node that loses contact continues alone \
-             after {} and must be fenced within {time_to_fence}; if fencing hangs or fails, both replicas can change",
-            Seconds(timing::ping_timeout(spec, volume, &times))
-        ),
-        None => "two replicas cannot rule out a split-brain: if they lose contact, either both accept writes, or a \
-                 healthy one stops"
-            .to_owned(),
     }
 }
 

@@ -17,6 +17,8 @@ use serde::{Deserialize, Serialize};
 pub enum Exception {
     /// A port of a new node seems closed, although only the answers to the check are dropped.
     ClosedPort,
+    /// A database is on no replicated volume, for example because it is on a shared disk.
+    DatabaseStorage,
     /// A failover domain fails back although a service could return to a stale replica.
     FailbackBeforeHeal,
     /// A volume resolves a split-brain of a database file by file.

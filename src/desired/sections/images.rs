@@ -4,9 +4,11 @@ use std::fmt;
 use std::str::FromStr;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
-use serde::de::{self, Visitor};
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::de::value::MapAccessDeserializer;
+use serde::de::{self, MapAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use crate::desired::format::short_form::{MapReader, word_or_map};
 use crate::model::InvalidValue;
 
 /// A file system in one preallocated file on the volume, for a mount that a service lists. Small files and loads are
@@ -18,6 +20,53 @@ pub struct Image {
     /// The size of the file system, which each brick reserves. It can rise while the service runs, but never fall.
     /// For example: `50GiB`.
     pub size: ImageSize,
+}
+
+/// The value of the key: an image, or `false`.
+#[derive(Clone, Copy)]
+pub(super) struct ImageChoice(pub(super) Option<Image>);
+
+impl Serialize for ImageChoice {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match self.0 {
+            Some(image) => image.serialize(serializer),
+            None => serializer.serialize_bool(false),
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for ImageChoice {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct ImageReader;
+        impl<'de> MapReader<'de, ImageChoice> for ImageReader {
+            fn read<A: MapAccess<'de>>(self, entries: A) -> Result<ImageChoice, A::Error> {
+                Image::deserialize(MapAccessDeserializer::new(entries)).map(|image| ImageChoice(Some(image)))
+            }
+        }
+        let from_word = |word: &str| {
+            if ["false", "False", "FALSE"].contains(&word) {
+                return Ok(Self(None));
+            }
+            let size = word.parse::<ImageSize>().map_or_else(|_| "50GiB".to_owned(), String::from);
+            let hint = format!("write `image: {{size: {size}}}`, or `image: false`");
+            Err(InvalidValue::new(format!("`{word}` is not a value of `image`"), hint))
+        };
+        word_or_map(deserializer, "a map with `size`, or `false`", from_word, ImageReader)
+    }
+}
+
+impl JsonSchema for ImageChoice {
+    fn schema_name() -> std::borrow::Cow<'static, str> {
+        "ImageChoice".into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        let plain = json_schema!({ "description": "Uses the volume directly.", "type": "boolean", "const": false });
+        json_schema!({
+            "description": "A map with the `size` of an image, or `false`.",
+            "oneOf": [plain, generator.subschema_for::<Image>()]
+        })
+    }
 }
 
 /// The size of an image, rounded up to whole shards.

@@ -1,16 +1,33 @@
 //! The section `mounts` of a spec.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use schemars::JsonSchema;
+use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Serialize};
 
-use super::images::Image;
+use super::images::{Image, ImageChoice};
 use crate::model::{AbsPath, NodeName, VolumeName};
 use crate::tools::mount::below_image;
 
 /// The resource agent that reports whether a node has a mount in `needsMounts`.
 pub(crate) const MOUNT_MONITOR_FILE: &str = "/usr/lib/ocf/resource.d/bricklayer/mounted";
+
+/// An entry of `mounts`. `MountKeys` describes its keys.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "MountKeys", into = "MountKeys")]
+pub struct Mount {
+    pub volume: VolumeName,
+    pub path: AbsPath,
+    pub options: Vec<String>,
+    pub nodes: Option<BTreeSet<NodeName>>,
+    pub state: MountState,
+    pub image: Option<Image>,
+    /// Whether the spec has `image: false`.
+    pub(crate) refuses_image: bool,
+    /// Whether the files are still on the other side than `image` says.
+    pub(crate) awaits_move: bool,
+}
 
 /// A mount of a volume. If a service lists the mount, Pacemaker mounts it, and only on the node on which the service
 /// runs. Otherwise, systemd mounts it on all its nodes at every boot.
@@ -23,28 +40,52 @@ pub(crate) const MOUNT_MONITOR_FILE: &str = "/usr/lib/ocf/resource.d/bricklayer/
 ///     options: [log-level=WARNING, log-file=/var/log/gluster.log]
 ///     nodes: [node01, node02]
 /// ```
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Mount")]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct Mount {
+struct MountKeys {
     /// The name of the volume to mount.
-    pub volume: VolumeName,
+    volume: VolumeName,
     /// The directory on which the volume is mounted. It is created if it does not exist.
-    pub path: AbsPath,
+    path: AbsPath,
     /// The mount options, one for each list item, as `mount -t glusterfs -o` accepts them (mount.glusterfs(8)).
     #[serde(default)]
-    pub options: Vec<String>,
+    options: Vec<String>,
     /// The nodes that can mount the volume. The default is all nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub nodes: Option<BTreeSet<NodeName>>,
+    nodes: Option<BTreeSet<NodeName>>,
     /// Whether the volume is mounted. The default is `mounted`.
     #[serde(default)]
-    pub state: MountState,
-    /// Keeps the files in an image on the volume, which makes small files and loads much faster.
+    state: MountState,
+    /// Keeps the files in an image on the volume, which makes small files and loads much faster. With three or more
+    /// replicas, the mount of a service needs this key. `false` accepts that a heal can bring back the old name of a
+    /// renamed file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub image: Option<Image>,
-    /// Whether the files are still on the other side than `image` says.
-    #[serde(skip)]
-    pub(crate) awaits_move: bool,
+    image: Option<ImageChoice>,
+}
+
+impl From<MountKeys> for Mount {
+    fn from(MountKeys { volume, path, options, nodes, state, image }: MountKeys) -> Self {
+        let refuses_image = image.is_some_and(|choice| choice.0.is_none());
+        Self { nodes, state, image: image.and_then(|it| it.0), refuses_image, ..Self::new(volume, path, options) }
+    }
+}
+
+impl From<Mount> for MountKeys {
+    fn from(Mount { volume, path, options, nodes, state, image, refuses_image, .. }: Mount) -> Self {
+        let image = (image.is_some() || refuses_image).then_some(ImageChoice(image));
+        Self { volume, path, options, nodes, state, image }
+    }
+}
+
+impl JsonSchema for Mount {
+    fn schema_name() -> Cow<'static, str> {
+        MountKeys::schema_name()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        MountKeys::json_schema(generator)
+    }
 }
 
 /// Whether a volume is mounted.
@@ -62,7 +103,16 @@ impl Mount {
     /// A mount of the volume itself, on all nodes.
     #[must_use]
     pub fn new(volume: VolumeName, path: AbsPath, options: Vec<String>) -> Self {
-        Self { volume, path, options, nodes: None, state: MountState::Mounted, image: None, awaits_move: false }
+        Self {
+            volume,
+            path,
+            options,
+            nodes: None,
+            state: MountState::Mounted,
+            image: None,
+            refuses_image: false,
+            awaits_move: false,
+        }
     }
 
     /// Whether the files are in an image now.

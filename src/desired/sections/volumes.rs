@@ -69,9 +69,13 @@ pub struct Volume {
     /// The default is `[]`. If you delete the key, the machines that it listed by name or address stay admitted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clients: Option<Vec<VolumeClient>>,
-    /// A group of options for a workload. An option in `options` takes precedence.
+    /// A group of options for a workload. An option in `options` takes precedence. By default, a volume on which a
+    /// service has a database without an image gets `postgresql` or `db-workload`, and any other volume `none`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub profile: Option<Profile>,
+    /// The value of `profile` if the spec has none. It depends on other sections, and on the cluster.
+    #[serde(skip)]
+    pub profile_by_default: Option<Profile>,
     /// Volume options as `gluster volume info` shows them. If you remove an option from the spec, bricklayer resets
     /// it. It does not change options that were set in another way. `features.shard` is never reset, because large
     /// files would then appear truncated.
@@ -98,8 +102,8 @@ pub struct Volume {
     /// bricklayer sets the options for quorum and self-heal, and a long `network.ping-timeout` unless you set one.
     /// Turning it on restarts nothing. Turning it off restarts the service once, and needs `--allow disruptive`.
     ///
-    /// By default, each volume that is suitable for it runs in lockstep, unless bricklayer has adopted it or its
-    /// service, or the service may run on a node without a brick. In these cases, write `true`.
+    /// By default, two replicas run in lockstep, and their service only on the nodes with the bricks. If the volume does
+    /// not meet the requirements, you have to write `false`, which accepts the risk of a split-brain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lockstep: Option<bool>,
     /// The value of `lockstep` if the spec has none. It depends on other sections, and on the cluster.
@@ -175,14 +179,8 @@ impl Volume {
 
     /// The configured options: those of the profile and of `quota`, overridden by `options`.
     pub(crate) fn configured_options(&self) -> BTreeMap<String, String> {
-        let groups: &[&[(&str, &str)]] = match self.profile {
-            None => &[],
-            Some(Profile::DbWorkload) => &[gluster_options::DB_WORKLOAD],
-            Some(Profile::Postgresql) => &[gluster_options::DB_WORKLOAD, gluster_options::POSTGRESQL],
-            Some(Profile::Virt) => &[gluster_options::VIRT],
-        };
         let fits = |(name, value): &(&str, &str)| special::misfit(name, value, self.shape()).is_none();
-        let of_profile = groups.iter().copied().flatten().copied().filter(fits);
+        let of_profile = self.profile.or(self.profile_by_default).into_iter().flat_map(Profile::options).filter(fits);
         let of_quota = (!self.quota.is_empty()).then_some((special::QUOTA, "on"));
         let implied = of_profile.chain(of_quota).map(|(name, value)| (name.to_owned(), value.to_owned()));
         implied.chain(self.options.clone()).collect()
@@ -212,6 +210,20 @@ pub enum Profile {
     Postgresql,
     /// For the disk images of virtual machines.
     Virt,
+    /// No options, even for a database. The caches of the clients can then lose its writes.
+    None,
+}
+
+impl Profile {
+    pub(crate) fn options(self) -> impl Iterator<Item = (&'static str, &'static str)> {
+        let groups: &[&[(&str, &str)]] = match self {
+            Self::None => &[],
+            Self::DbWorkload => &[gluster_options::DB_WORKLOAD],
+            Self::Postgresql => &[gluster_options::DB_WORKLOAD, gluster_options::POSTGRESQL],
+            Self::Virt => &[gluster_options::VIRT],
+        };
+        groups.iter().copied().flatten().copied()
+    }
 }
 
 /// A directory on a node that stores data of a volume.

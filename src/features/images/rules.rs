@@ -11,6 +11,29 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
             findings.error(SpecPath::of(["mounts"]).at(name).at("image"), "image", message, hint);
         }
     }
+    for (name, mount) in spec.present_services().flat_map(|(_, service)| service.mounts(&spec.mounts)) {
+        check_plain(spec, name, mount, findings);
+    }
+}
+
+/// With three bricks, GlusterFS itself heals the names on a plain volume, and can get them wrong. It never sees those
+/// in an image. Two replicas have lockstep instead.
+fn check_plain(spec: &Spec, name: &MountName, mount: &Mount, findings: &mut Findings) {
+    let is_healed = spec.volumes.get(&mount.volume).is_some_and(|volume| volume.replica >= Some(3));
+    if !is_healed || mount.image.is_some() || mount.refuses_image {
+        return;
+    }
+    let message = format!(
+        "a heal of volume {} can bring back the old name of a renamed file, and a write to that name destroys the file",
+        mount.volume
+    );
+    let hint = match why_no_image(spec, name, mount) {
+        None => format!("add `image: {{size: 50GiB}}` to mount {name}; to accept the risk, write `image: false` there"),
+        Some((why, _)) => {
+            format!("an image prevents that, but {why}; to accept the risk, write `image: false` in mount {name}")
+        }
+    };
+    findings.error_if_new(SpecPath::of(["mounts"]).at(name), "plain-mount", message, hint);
 }
 
 /// The message and the hint of the first rule that an image in this mount would break.
@@ -23,7 +46,7 @@ fn other_user(spec: &Spec, name: &MountName, mount: &Mount) -> Option<(String, S
     let resources = spec.services.values().flat_map(|service| &service.resources);
     if resources.filter(|resource| matches!(resource, Resource::Mount(it) if it.name == *name)).count() != 1 {
         let message = format!("only one node can mount an image, so exactly one service must list mount {name}");
-        return Some((message, "list it in the `resources` of one service, or remove `image`".to_owned()));
+        return Some((message, "list it in the `resources` of one service, or write `image: false`".to_owned()));
     }
     let is_other = |(other, it): &(&MountName, &Mount)| {
         *other != name && it.volume == mount.volume && it.state == MountState::Mounted
@@ -45,7 +68,7 @@ fn unsuitable(spec: &Spec, mount: &Mount, volume: &Volume) -> Option<(String, St
         if let Some(reason) = reason.or_else(|| why_not_by_default(spec, name, volume)) {
             let message = format!("an image on two replicas needs lockstep, but {reason}");
             let hint = if spec.has_fencing() && spec.fencing.is_none() {
-                "change that, add an arbiter, or remove `image`"
+                "change that, add an arbiter, or write `image: false`"
             } else {
                 "add `fenceDevices` for both nodes, and leave out `fencing`"
             };
@@ -54,12 +77,12 @@ fn unsuitable(spec: &Spec, mount: &Mount, volume: &Volume) -> Option<(String, St
     }
     if is_used && !spec.has_fencing() {
         let message = "an image needs fencing, because a second node that mounts it destroys it".to_owned();
-        return Some((message, "add `fenceDevices` or `watchdog`, or remove `image`".to_owned()));
+        return Some((message, "add `fenceDevices` or `watchdog`, or write `image: false`".to_owned()));
     }
     if volume.replica == Some(3) && volume.may_diverge() {
         let message =
             format!("an image needs a quorum of bricks, but the options of volume {name} let one write alone");
-        return Some((message, "remove `cluster.quorum-type` from the volume, or remove `image`".to_owned()));
+        return Some((message, "remove `cluster.quorum-type` from the volume, or write `image: false`".to_owned()));
     }
     let options = volume.configured_options();
     let feature = if gluster_options::is_on(&options, "features.shard") {
@@ -69,5 +92,8 @@ fn unsuitable(spec: &Spec, mount: &Mount, volume: &Volume) -> Option<(String, St
     } else {
         "`quota`, because an image has a size of its own"
     };
-    Some((format!("volume {name} cannot have {feature}"), "remove it from the volume, or remove `image`".to_owned()))
+    Some((
+        format!("volume {name} cannot have {feature}"),
+        "remove it from the volume, or write `image: false`".to_owned(),
+    ))
 }

@@ -1,9 +1,7 @@
 //! The size and the free space of each image in `status`, and what needs attention.
 
 use super::program::SyncedFiles;
-use super::rules;
 use super::state::ImageMount;
-use crate::desired::Spec;
 use crate::desired::resources::mount::IMAGE_PROGRAM;
 use crate::desired::sections::images::ImageSize;
 use crate::features::lockstep::state::MountAgent;
@@ -15,7 +13,6 @@ const FULL_PERCENT: u64 = 1;
 const NEARLY_FULL_PERCENT: u64 = 10;
 
 pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
-    status.notices.extend(exposed_names(cx.spec));
     for image in ImageMount::all(cx) {
         status.notices.extend(unfinished(&image));
         let volume = &image.mount.volume;
@@ -52,19 +49,6 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
             status.notices.push(message("nearly full"));
         }
     }
-}
-
-/// With three bricks, GlusterFS itself heals the names on a plain volume, and can get them wrong. It never sees those
-/// in an image. Two replicas have lockstep instead, or its notice.
-fn exposed_names(spec: &Spec) -> impl Iterator<Item = String> {
-    let mounts = spec.present_services().flat_map(|(_, service)| service.mounts(&spec.mounts));
-    mounts.filter(|(_, mount)| mount.image.is_none()).filter_map(|(name, mount)| {
-        let has_three_bricks = spec.volumes.get(&mount.volume)?.replica == Some(3);
-        (has_three_bricks && rules::why_no_image(spec, name, mount).is_none()).then(|| {
-            let risk = format!("a heal of volume {} can bring back the old name of a renamed file", mount.volume);
-            format!("{risk}: add `image` to mount {name}, unless other machines mount the volume")
-        })
-    })
 }
 
 /// A start checks the file system, unless that takes too long.

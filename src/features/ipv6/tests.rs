@@ -28,7 +28,7 @@ fenceDevices:
 services:
   db:
     resources:
-      - ip: {address: 'fd00:8::99/64', monitorLink: true}
+      - ip: {address: 'fd00:8::99/64'}
       - mount: data
       - postgresql: {dataDir: /data/pgsql, access: ['host all all fd00:8::/64 scram-sha-256']}
 ";

@@ -1,36 +1,33 @@
 //! Decides which volumes a plan treats as running in lockstep. The spec alone cannot tell:
 //!
-//! - The default applies only to a volume that bricklayer has created, and only once nothing would hold up the switch.
-//!   Until then, a degraded cluster is repaired and changed as one without lockstep.
+//! - The default applies only once nothing would hold up the switch. Until then, a degraded cluster is repaired and
+//!   changed as one without lockstep.
+//! - If the switch can lock out unknown clients, or moves the service, it is a new default that waits.
 //! - A volume that runs in lockstep stays so for as long as the spec allows it.
 //! - A request, such as a drain, switches nothing on or off.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 
+use super::defaults::why_not_by_default;
 use super::program::switch::{self, ClientProblem};
 use super::program::{self};
 use super::rules::unmet_requirement;
 use super::state::{MountAgent, awaits_switch, has_unit};
-use crate::desired::{Brick, Spec, Volume, lockstep as desired};
+use crate::desired::{Brick, Spec, Volume, lockstep as desired, subjects};
 use crate::features::rgmanager::state::Rgmanager;
-use crate::model::{Next, NodeName, Observed, UnknownReason, VolumeName};
+use crate::model::{Next, NodeName, Observed, Risk, UnknownReason, VolumeName};
 use crate::observed::PlanContext;
 use crate::observed::gates::takes_services;
 use crate::observed::gluster::{GlusterState, is_new_to_bricklayer, looks_unused, was_served};
 use crate::observed::omitted::existing_volumes;
 use crate::observed::pacemaker::PacemakerState;
+use crate::plan::new_default::NewDefault;
+use crate::plan::planner::Assessment;
 use crate::tools::gluster;
 use crate::tools::pacemaker::Cib;
 
-/// Changes `spec`, which is that of `cx` with the objects that it omits. Returns the volumes to which the default does
-/// not apply in this cluster, each with the reason.
-pub(super) fn choose(
-    cx: &PlanContext<'_>,
-    cib: Option<&Cib>,
-    spec: &mut Cow<'_, Spec>,
-) -> BTreeMap<VolumeName, String> {
-    let mut reasons = BTreeMap::new();
+/// Changes `spec`, which is that of `cx` with the objects that it omits.
+pub(super) fn choose(cx: &PlanContext<'_>, cib: Option<&Cib>, spec: &mut Cow<'_, Spec>) {
     let mut changed = Vec::new();
     let of_services = spec.present_volumes().filter(|(name, _)| desired::service(spec, name).is_some());
     for (name, volume) in of_services {
@@ -41,10 +38,10 @@ pub(super) fn choose(
         } else if !volume.uses_lockstep() || (is_request && awaits_switch(cx, name, volume)) {
             false
         } else {
-            let reason = volume.lockstep.is_none().then(|| obstacle(cx, cib, name, volume)).flatten();
+            let waits = || !cx.intent.takes_new_defaults() && disruption(cx, cib, name, volume).is_some();
+            let is_postponed = volume.lockstep.is_none() && (waits() || obstacle(cx, name, volume).is_some());
             // Most clusters need no further queries if the default is assumed until all answers are there.
-            reasons.extend(reason.filter(|_| cx.is_complete()).map(|reason| (name.clone(), reason)));
-            !reasons.contains_key(name)
+            !(is_postponed && cx.is_complete())
         };
         if uses_it != volume.uses_lockstep() {
             changed.push((name.clone(), uses_it));
@@ -54,7 +51,61 @@ pub(super) fn choose(
         let set = |volume: &mut Volume| (volume.lockstep, volume.lockstep_by_default) = (None, uses_it);
         spec.to_mut().volumes.entry(name).and_modify(set);
     }
-    reasons
+}
+
+/// The volumes that the spec leaves to the default, and that do not run in lockstep yet. Each is as the default has it.
+fn undecided<'a>(cx: &PlanContext<'a>, cib: Option<&Cib>) -> Vec<(&'a VolumeName, Volume)> {
+    let pairs = cx.spec.present_volumes().filter(|(_, it)| it.replica == Some(2) && it.lockstep.is_none());
+    let suitable = pairs.filter(|(name, it)| why_not_by_default(cx.spec, name, it).is_none());
+    let unused = suitable.filter(|(name, _)| !is_in_use(cx, cib, name));
+    unused.map(|(name, it)| (name, Volume { lockstep_by_default: true, ..it.clone() })).collect()
+}
+
+fn running_pacemaker(cx: &PlanContext<'_>) -> Option<PacemakerState> {
+    let has_pair = cx.spec.has_manager() && cx.spec.volumes.values().any(|volume| volume.replica == Some(2));
+    has_pair.then(|| PacemakerState::observed(cx).known().cloned())?
+}
+
+/// Announces each switch that needs only the permission of the user.
+pub(super) fn announce(cx: &PlanContext<'_>, found: &mut Assessment) {
+    let pacemaker = running_pacemaker(cx);
+    let cib = pacemaker.as_ref().map(|it| &*it.cib);
+    for (name, volume) in undecided(cx, cib) {
+        let Some(impact) = disruption(cx, cib, name, &volume) else { continue };
+        if obstacle(cx, name, &volume).is_none() {
+            let (change, keep) = (format!("run volume {name} in lockstep"), keep(name));
+            NewDefault { subject: subjects::volume(name), key: "lockstep", change, impact, keep }.announce(cx, found);
+        }
+    }
+}
+
+/// The volumes to which the default does not apply yet, each with the reason and the remedy.
+pub(super) fn postponed<'a>(cx: &PlanContext<'a>) -> Vec<(&'a VolumeName, String)> {
+    let pacemaker = running_pacemaker(cx);
+    let cib = pacemaker.as_ref().map(|it| &*it.cib);
+    let reason = |(name, volume): (&'a VolumeName, Volume)| {
+        let allow = |_| format!("run {} to turn that on", cx.suggest(Next::ApplyAllowing(&[Risk::Disruptive])));
+        let reason = obstacle(cx, name, &volume).or_else(|| disruption(cx, cib, name, &volume).map(allow))?;
+        Some((name, format!("{reason}; to accept the risk, {}", keep(name))))
+    };
+    let without = undecided(cx, cib).into_iter().filter(|(name, _)| !cx.spec.volumes[*name].uses_lockstep());
+    without.filter_map(reason).collect()
+}
+
+fn keep(name: &VolumeName) -> String {
+    format!("write `lockstep: false` in volume {name}")
+}
+
+/// What users can notice when the volume begins to run in lockstep.
+fn disruption(cx: &PlanContext<'_>, cib: Option<&Cib>, name: &VolumeName, volume: &Volume) -> Option<String> {
+    let service = desired::service(cx.spec, name)?;
+    if is_adopted(cx, cib, name, volume) {
+        return Some(format!("any client other than service {service} then gets errors while a brick is away"));
+    }
+    let pacemaker = running_pacemaker(cx)?;
+    let mut nodes = pacemaker.state.group(service.as_str()).flat_map(|member| &member.on);
+    let node = nodes.find(|node| !volume.bricks.iter().any(|brick| brick.node.as_str() == *node))?;
+    Some(format!("service {service} moves from {node} to a node with a brick"))
 }
 
 /// Whether the volume runs in lockstep, or has begun to switch.
@@ -69,13 +120,14 @@ fn is_in_use(cx: &PlanContext<'_>, cib: Option<&Cib>, name: &VolumeName) -> bool
 }
 
 /// Why the default does not apply to a volume that does not run in lockstep yet.
-fn obstacle(cx: &PlanContext<'_>, cib: Option<&Cib>, name: &VolumeName, volume: &Volume) -> Option<String> {
-    let shared = |reason| format!("{reason}; if only its service writes to it, write `lockstep: true` in the volume");
-    if is_adopted(cx, cib, name, volume) {
-        return Some(shared("it was in use before bricklayer set up its service".to_owned()));
+fn obstacle(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -> Option<String> {
+    if Rgmanager::observed(cx).is_some() {
+        return Some("rgmanager runs its service".to_owned());
     }
     // Each of these sends queries, so all of them run.
     let (clients, unsupported) = (client_problems(cx, name, volume), unsupported_node(cx, volume));
+    // The planner refuses such a node for a new volume.
+    let unsupported = unsupported.filter(|_| awaits_switch(cx, name, volume));
     let problems = || clients.iter().filter_map(|(node, answer)| Some((node, answer.known()?)));
     let other_client = problems().find_map(|(node, problems)| {
         problems.iter().find_map(|problem| match problem {
@@ -90,7 +142,6 @@ fn obstacle(cx: &PlanContext<'_>, cib: Option<&Cib>, name: &VolumeName, volume: 
     let unlisted = unlisted.map(|(node, _)| format!("{node} can list the clients of the volume"));
     let delay = delay(cx, name, volume).or(disconnected).or(unlisted);
     other_client
-        .map(shared)
         .or(unsupported)
         .or(delay.map(|until| format!("{} turns that on once {until}", cx.suggest(Next::Apply))))
 }
@@ -113,8 +164,7 @@ fn is_adopted(cx: &PlanContext<'_>, cib: Option<&Cib>, name: &VolumeName, volume
     let gluster = GlusterState::observed(cx);
     let there = gluster.volume(name);
     let service = desired::service(cx.spec, name);
-    Rgmanager::observed(cx).is_some()
-        || cib.zip(service).is_some_and(|(cib, service)| cib.is_adopted(service.as_str()))
+    cib.zip(service).is_some_and(|(cib, service)| cib.is_adopted(service.as_str()))
         || there.is_some_and(|there| there.options.contains_key(gluster::ADOPTED))
         || is_new_to_bricklayer(&gluster, name, volume)
 }

@@ -1,10 +1,9 @@
 //! The roles in which the layers reach the protocol.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 
 use super::state::{self, MountAgent};
-use super::{choice, planner, recovery, rules, runbook, status, takeover};
+use super::{choice, defaults, planner, recovery, rules, runbook, status, takeover};
 use crate::desired::roles::Lockstep;
 use crate::desired::roles::SpecRules;
 use crate::desired::{MountResource, Service, Spec, Volume};
@@ -27,17 +26,13 @@ use crate::tools::pacemaker::Cib;
 impl SpecRules for Lockstep {
     fn check(&self, spec: &Spec, findings: &mut Findings) {
         rules::check(spec, findings);
+        defaults::check(spec, findings);
     }
 }
 
 impl LockstepState for Lockstep {
-    fn choose(
-        &self,
-        cx: &PlanContext<'_>,
-        cib: Option<&Cib>,
-        spec: &mut Cow<'_, Spec>,
-    ) -> BTreeMap<VolumeName, String> {
-        choice::choose(cx, cib, spec)
+    fn choose(&self, cx: &PlanContext<'_>, cib: Option<&Cib>, spec: &mut Cow<'_, Spec>) {
+        choice::choose(cx, cib, spec);
     }
 
     fn has_agent(&self, cib: &Cib, volume: &VolumeName) -> bool {
@@ -100,6 +95,7 @@ impl LockstepState for Lockstep {
 
 impl Planner for Lockstep {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
+        choice::announce(cx, found);
         planner::assess(cx, found);
     }
 }
@@ -137,10 +133,6 @@ impl LockstepReport for Lockstep {
 
     fn add_reasons(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
         status::add_reasons(cx, status, degraded);
-    }
-
-    fn uncovered_volumes(&self, spec: &Spec, reasons: &BTreeMap<VolumeName, String>) -> Vec<String> {
-        status::uncovered_volumes(spec, reasons)
     }
 }
 

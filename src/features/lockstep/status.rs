@@ -1,15 +1,14 @@
 //! The part of `status` about lockstep volumes: which replicas are current, and why that is not healthy.
 
-use std::collections::BTreeMap;
-
-use super::defaults::why_not_by_default;
+use super::choice;
 use super::disk_report::{self, DiskReport};
 use super::program;
 use super::state::{
     ReplicaRecord, awaits_switch, has_options, is_daemon_running, is_member, needs_record, remount_notice, resync,
     unfenced_node,
 };
-use crate::desired::{Spec, Volume, lockstep as desired};
+use crate::desired::{Volume, lockstep as desired};
+use crate::features::rgmanager::state::Rgmanager;
 use crate::model::{LockstepStatus, Next, NodeName, Observed, ReplicaStatus, Status, VolumeName};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
@@ -35,6 +34,11 @@ pub(super) fn status(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -
 }
 
 pub(super) fn add_reasons(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
+    for (name, reason) in choice::postponed(cx) {
+        // bricklayer cannot switch a volume of rgmanager.
+        let list = if Rgmanager::observed(cx).is_some() { &mut status.notices } else { &mut *degraded };
+        list.push(uncovered(name, &reason));
+    }
     if desired::volumes(cx.spec).next().is_none() {
         return;
     }
@@ -95,19 +99,6 @@ fn without_fencing(cx: &PlanContext<'_>, pacemaker: &PacemakerState, volume: &Vo
     Some(format!(
         "a fault of the other node would hang service {service}, because Pacemaker does not fence {cause}: {fix}"
     ))
-}
-
-/// A notice for each mounted volume with two replicas that the promise of lockstep does not cover. `observed` has the
-/// reasons that do not follow from the spec.
-pub(super) fn uncovered_volumes(spec: &Spec, observed: &BTreeMap<VolumeName, String>) -> Vec<String> {
-    let is_mounted = |name: &VolumeName| spec.mounts.values().any(|mount| mount.volume == *name);
-    let two_replicas = spec.present_volumes().filter(|(name, volume)| volume.replica == Some(2) && is_mounted(name));
-    let notice = |(name, volume): (&VolumeName, &Volume)| {
-        let turned_off = (volume.lockstep == Some(false)).then(|| "the spec has `lockstep: false`".to_owned());
-        let reason = turned_off.or_else(|| observed.get(name).cloned());
-        Some(uncovered(name, &reason.or_else(|| why_not_by_default(spec, name, volume))?))
-    };
-    two_replicas.filter(|(_, volume)| !volume.uses_lockstep()).filter_map(notice).collect()
 }
 
 fn uncovered(name: &VolumeName, reason: &str) -> String {

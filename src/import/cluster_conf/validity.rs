@@ -22,7 +22,11 @@ const MAX_ROUNDS: usize = 6;
 /// Removes invalid objects from `spec` or adds exceptions, for at most `MAX_ROUNDS`. Logs the removals with reasons.
 pub(super) fn repair(spec: &mut Spec, mut elements: RemovableElements, log: &mut ElementLog<'_>) {
     for _ in 0..MAX_ROUNDS {
-        let errors = check_all(spec).0.into_iter().filter(|finding| finding.severity == Severity::Error);
+        let findings = check_all(spec).0;
+        if findings.iter().any(|it| it.severity == Severity::ErrorIfNew && it.code == "database-storage") {
+            accept(spec, Exception::DatabaseStorage, "the database has the storage that it had in cluster.conf");
+        }
+        let errors = findings.into_iter().filter(|finding| finding.severity == Severity::Error);
         let errors: Vec<Finding> = errors.collect();
         if errors.is_empty() {
             return;

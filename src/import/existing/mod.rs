@@ -11,6 +11,7 @@ mod file_report;
 mod fstab;
 mod groups;
 mod machines;
+mod opt_outs;
 mod parameters;
 mod report;
 mod resource_report;
@@ -145,6 +146,7 @@ pub(super) fn import(
     import.keep_access();
     import.keep_valid()?;
     import.dependencies()?;
+    let opt_outs = import.opt_out();
     let mut omitted = observed.omitted;
     omitted.extend(import.watchdog(&observed.watchdogs));
     let (mut elements, mut suggestions) = (Vec::new(), Vec::new());
@@ -154,6 +156,7 @@ pub(super) fn import(
     }
     elements.extend(import.report_nodes(omitted));
     elements.extend(import.report_fstab(&observed.mounts));
+    suggestions.extend(opt_outs);
     suggestions.extend(import.suggestions());
     let SpecBuilder { spec, secrets, .. } = import;
     Ok(Draft { spec, is_adoption: true, comments: Vec::new(), secrets, elements, suggestions })

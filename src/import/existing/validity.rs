@@ -11,7 +11,7 @@ use crate::spec;
 use crate::tools::gluster_options::special::QUOTA;
 
 /// The reason that import writes into the spec when it adds an exception to a validation rule.
-const REASON: &str = "as in the existing cluster";
+pub(super) const REASON: &str = "as in the existing cluster";
 
 /// The number of errors from which invalid objects are removed all at once. With fewer errors, they are removed one by
 /// one, because one removal may make the other objects valid.

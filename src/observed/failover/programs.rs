@@ -92,16 +92,16 @@ pub(crate) fn missing_on_owners(cx: &PlanContext<'_>, pacemaker: &PacemakerState
 
 /// `IPaddr2` chooses the interface by its route. Some networks need none, and then the active node has none either.
 fn check_network(Takeover { cx, pacemaker, from, to, .. }: &Takeover<'_>, ip: &Ip, gaps: &mut Gaps) {
-    if let Some(interface) = &ip.interface {
+    let query = network::interfaces_to(ip.address.address);
+    let routed = || cx.query(to, &query).known()?.first().cloned();
+    if let Some(interface) = ip.interface.as_ref().map(ToString::to_string).or_else(routed) {
         // Pacemaker starts the service on a node without a link if no other is left, but no client reaches it there.
-        let link =
-            pacemaker.cib.attributes.get(to.as_str()).and_then(|all| all.get(&link_attribute(interface.as_str())));
+        let link = pacemaker.cib.attributes.get(to.as_str()).and_then(|all| all.get(&link_attribute(&interface)));
         if link.is_some_and(|link| link == "0") {
             gaps.on_node.push(format!("{interface} has no link on {to}"));
         }
         return;
     }
-    let query = network::interfaces_to(ip.address.address);
     let has_route = |node| cx.query(node, &query).known().map(|interfaces| !interfaces.is_empty());
     if (has_route(from), has_route(to)) == (Some(true), Some(false)) {
         gaps.on_node.push(format!("{to} has no interface in the network of {}", ip.address.address));

@@ -46,7 +46,7 @@ pub(super) fn add(
     let mut interfaces = BTreeSet::new();
     for (name, service) in cx.spec.present_services() {
         let mut group = group(cx, &times, name, service);
-        for link in link_monitors::interfaces(cx, name, service, found) {
+        for link in link_monitors::interfaces(cx, pacemaker, name, service, found) {
             // A node with a link is better than one without. A node without a link is better than none.
             let gate = Gate { watcher: Some(pacemaker_ids::link(&link)), force: GateStrength::PreferUnlessClosed };
             group.gates.insert(link_attribute(&link), gate);

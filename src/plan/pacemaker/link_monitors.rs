@@ -9,7 +9,8 @@ use crate::model::{
     Agent, Cause, Difference, Lane, Observed, Operation, Primitive, ServiceName, SpecPath, Step, Subject, SubjectKind,
     Verb,
 };
-use crate::observed::PlanContext;
+use crate::observed::pacemaker::PacemakerState;
+use crate::observed::{PlanContext, gates};
 use crate::plan::planner::Assessment;
 use crate::tools::node::{helpers, network};
 use crate::tools::pacemaker;
@@ -18,6 +19,7 @@ use crate::tools::pacemaker::link_attribute;
 /// The network interfaces to watch with ethmonitor, for the service's IP addresses that have `monitorLink`.
 pub(super) fn interfaces(
     cx: &PlanContext<'_>,
+    pacemaker: Option<&PacemakerState>,
     name: &ServiceName,
     service: &Service,
     found: &mut Assessment,
@@ -27,19 +29,31 @@ pub(super) fn interfaces(
         _ => None,
     };
     let watched = service.resources.iter().enumerate().filter_map(watched);
+    let deployed = pacemaker.map(|it| deployed_interfaces(it, name)).unwrap_or_default();
     let mut links = Vec::new();
     for (index, ip) in watched {
         match interface(cx, service, &ip) {
-            Ok(interface) => links.extend(interface),
+            Ok(Some(interface)) => links.push(interface),
+            // A node can lose its addresses with its link. That must not end the rule that keeps the service off it.
+            _ if !deployed.is_empty() => links.extend(deployed.iter().cloned()),
+            Ok(None) => {}
             Err(because) => found.findings.warn(
                 SpecPath::of(["services", name.as_str(), "resources", &index.to_string()]),
                 "link-not-watched",
                 because,
-                "set its `interface`",
+                "set its `interface`, which needs the same name on all nodes, or write `monitorLink: false`",
             ),
         }
     }
     links
+}
+
+/// The interfaces whose links Pacemaker watches for a service now.
+fn deployed_interfaces(pacemaker: &PacemakerState, service: &ServiceName) -> Vec<String> {
+    let cib = &pacemaker.cib;
+    let clones = cib.configuration.child("resources").into_iter().flat_map(|all| all.each("clone"));
+    let interfaces = clones.flat_map(|it| it.each("primitive")).filter_map(|it| cib.parameter(it.id(), "interface"));
+    interfaces.filter(|it| gates::has_rule(pacemaker, service, &link_attribute(it))).map(str::to_owned).collect()
 }
 
 /// The interface of an address: that of the spec, or else the one that is in the same network on every node. None while
@@ -48,16 +62,14 @@ fn interface(cx: &PlanContext<'_>, service: &Service, ip: &Ip) -> Result<Option<
     if let Some(interface) = &ip.interface {
         return Ok(Some(interface.to_string()));
     }
-    let (network, query) = match ip.address.network().map(String::from) {
-        Some(network) => (network.clone(), network::interfaces(&network)),
-        None => ("its network".to_owned(), network::interfaces_to(ip.address.address)),
-    };
     let mut common: Option<String> = None;
+    // `IPaddr2` also chooses by the route, which an address with the prefix length 32 has too.
+    let query = network::interfaces_to(ip.address.address);
     for node in cx.spec.eligible_nodes(service) {
         let Observed::Known(interfaces) = cx.query(node, &query) else { continue };
         let [one] = &interfaces[..] else {
             return Err(format!(
-                "the link of {} cannot be monitored: {node} does not have exactly one interface in {network}",
+                "the link of {} cannot be monitored: {node} does not have exactly one interface in its network",
                 ip.address.address
             ));
         };
@@ -82,6 +94,9 @@ pub(super) fn resource(interface: &str) -> Primitive {
             ("interface".to_owned(), interface.to_owned()),
             ("link_status_only".to_owned(), "true".to_owned()),
             ("name".to_owned(), link_attribute(interface)),
+            // The agent's defaults wait 40 s. A link that is only renegotiated returns within 10 s.
+            ("repeat_count".to_owned(), "3".to_owned()),
+            ("repeat_interval".to_owned(), "5".to_owned()),
         ]),
         meta: BTreeMap::new(),
         operations: Operation::for_monitor(Duration::from_secs(10), Duration::from_secs(60)),

@@ -31,13 +31,9 @@ pub fn status(cx: &PlanContext<'_>) -> Status {
         (ReportRoles::get().removal)(cx, &mut status);
         return status;
     }
-    let OmittedObjects { mut findings, spec, without_lockstep, other_cluster } = OmittedObjects::observed(cx);
+    let OmittedObjects { mut findings, spec, other_cluster } = OmittedObjects::observed(cx);
     let mut status = match spec {
-        Ok(spec) => {
-            let mut status = of_complete_spec(&cx.with_spec(&spec));
-            status.notices.extend(Lockstep.uncovered_volumes(&spec, &without_lockstep));
-            status
-        }
+        Ok(spec) => of_complete_spec(&cx.with_spec(&spec)),
         Err(conflict) => {
             conflict.warn(&mut findings);
             of_complete_spec(&cx.with_spec(&resource_ids::deployed(cx)))

@@ -11,7 +11,7 @@ fn deployed() -> Cluster {
     let brick = |n| format!("{{node: node0{n}, path: {BRICK}, device: /dev/vdb}}");
     Cluster::deployed(&format!(
         "apiVersion: bricklayer/v1\ncluster: test\ntransport: simulated\nnodes: {{node01: {{}}, node02: {{}}}}\n\
-         volumes: {{data: {{replica: 2, bricks: [{}, {}]}}}}\n",
+         volumes: {{data: {{replica: 2, lockstep: false, bricks: [{}, {}]}}}}\n",
         brick(1),
         brick(2)
     ))

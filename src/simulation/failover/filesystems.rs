@@ -19,7 +19,7 @@ fn without_dirsync(device: &str) -> (Cluster, String) {
     let [first, second] = [1, 2].map(|n| format!("{{node: node0{n}, path: {BRICK}{device}}}"));
     let cluster = Cluster::deployed(&format!(
         "apiVersion: bricklayer/v1\ncluster: test\ntransport: simulated\nnodes: {{node01: {{}}, node02: {{}}}}\n\
-         volumes: {{data: {{replica: 2, bricks: [{first}, {second}]}}}}\n"
+         volumes: {{data: {{replica: 2, lockstep: false, bricks: [{first}, {second}]}}}}\n"
     ));
     assert!(!cluster.status_text().contains("dirsync"));
     let unit = cluster.file("node02", UNIT).unwrap();

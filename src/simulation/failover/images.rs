@@ -108,18 +108,20 @@ fn an_image_is_not_healthy_between_an_io_error_and_its_check() {
 }
 
 #[test]
-fn status_recommends_an_image_where_glusterfs_would_heal_the_names() {
-    let recommends = |cluster: &Cluster| cluster.status().notices.iter().any(|it| it.contains("add `image` to mount"));
-    assert!(!recommends(&Cluster::deployed(&plain())));
-    let with_arbiter = include_str!("../../../specs/web-server.yaml");
-    let with_arbiter = replaced(with_arbiter, ", identity_file: /etc/cluster/fence_virsh_key", "");
-    let shared = replaced(&with_arbiter, "\nmounts:\n", "\nmounts:\n  shared: {volume: files, path: /shared}\n");
-    assert!(!recommends(&Cluster::deployed(&shared)));
-    let mut cluster = Cluster::deployed(&with_arbiter);
-    assert!(recommends(&cluster) && cluster.status().health == Health::Healthy);
-    cluster.edit("html/files}", "html/files, image: {size: 1GiB}}");
+fn a_mount_needs_an_image_where_glusterfs_would_heal_the_names() {
+    let with_image = include_str!("../../../specs/web-server.yaml");
+    let with_image = replaced(with_image, ", identity_file: /etc/cluster/fence_virsh_key", "");
+    let undecided = replaced(&with_image, ", image: {size: 1GiB}", "");
+    assert_shows(&validate(&undecided), &["error[plain-mount]", "add `image: {size: 50GiB}` to mount files"]);
+    let shared = replaced(&undecided, "\nmounts:\n", "\nmounts:\n  shared: {volume: files, path: /shared}\n");
+    assert_shows(&validate(&shared), &["mount shared would not show the files", "write `image: false`"]);
+    let mut cluster = Cluster::deployed(&replaced(&with_image, "{size: 1GiB}", "false"));
+    assert_eq!(cluster.status().health, Health::Healthy);
+    cluster.set_spec(&with_image);
     cluster.converge();
-    assert!(!recommends(&cluster) && cluster.status().health == Health::Healthy);
+    assert_eq!(cluster.status().health, Health::Healthy);
+    cluster.set_spec(&undecided);
+    cluster.assert_refused(&["write `image: false`"]);
 }
 
 #[test]

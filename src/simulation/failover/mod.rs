@@ -9,6 +9,7 @@ mod damage;
 mod dependencies;
 mod device_names;
 mod distributions;
+mod durable_defaults;
 mod fence_devices;
 mod fence_record;
 mod filesystems;

@@ -231,7 +231,7 @@ fn a_drained_node_is_still_drained_after_the_start() {
 fn a_file_server_is_unmounted_and_mounted_again_and_changes_of_its_spec_wait_for_apply() {
     let mut cluster = Cluster::deployed(&format!(
         "apiVersion: bricklayer/v1\ncluster: test\ntransport: simulated\nnodes: {{node01: {{}}, node02: {{}}}}\n\
-         volumes: {{data: {{replica: 2, bricks: [node01:{BRICK}, node02:{BRICK}]}}}}\n\
+         volumes: {{data: {{replica: 2, lockstep: false, bricks: [node01:{BRICK}, node02:{BRICK}]}}}}\n\
          mounts: {{data: {{volume: data, path: /data}}}}\n"
     ));
     fulfil(&cluster, STOP);

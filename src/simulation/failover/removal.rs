@@ -180,7 +180,7 @@ fn mounts_devices_backups_and_host_names_go_and_other_volumes_keep_running() {
         "apiVersion: bricklayer/v1\ncluster: test\ntransport: simulated\nhosts: managed\nnodes:\n  \
          node01: {{addresses: {{storage: {{name: m1, ip: 10.0.0.1}}}}}}\n  \
          node02: {{addresses: {{storage: {{name: m2, ip: 10.0.0.2}}}}}}\n\
-         volumes: {{data: {{replica: 2, bricks: [{}, {}]}}}}\nmounts: {{data: {{volume: data, path: /data}}}}\n",
+         volumes: {{data: {{replica: 2, lockstep: false, bricks: [{}, {}]}}}}\nmounts: {{data: {{volume: data, path: /data}}}}\n",
         brick(1),
         brick(2)
     );

@@ -149,7 +149,7 @@ fn a_client_of_a_file_server_is_unmounted_and_detached_and_loses_its_backup_secr
     const SECRET: &str = "/etc/bricklayer/backups/data/secrets/password";
     let mut cluster = Cluster::deployed(
         "apiVersion: bricklayer/v1\ncluster: test\ntransport: simulated\nnodes: {node01: {}, node02: {}, node03: {}}\n\
-         volumes: {data: {replica: 2, bricks: [node01:/bricks/data/brick, node02:/bricks/data/brick]}}\n\
+         volumes: {data: {replica: 2, lockstep: false, bricks: [node01:/bricks/data/brick, node02:/bricks/data/brick]}}\n\
          mounts: {data: {volume: data, path: /data, nodes: [node01, node03]}}\n",
     );
     for path in [SECRET, crate::tools::node::BACKUP_PROGRAM] {

@@ -51,7 +51,7 @@ mounts:
 services:
   db:
     resources:
-      - ip: {address: 192.168.7.99/24, interface: eth0, monitorLink: true}
+      - ip: {address: 192.168.7.99/24, interface: eth0}
       - mount: data
       - postgresql: {dataDir: /data/pgsql}
       - systemd: {unit: nginx, packages: [nginx]}
@@ -74,9 +74,11 @@ impl Shape {
             Layout::ThreeReplicas => ("replica: 3".to_owned(), ""),
             Layout::Arbiter => ("replica: 3, arbiter: 1".to_owned(), ""),
         };
+        let image = if replicas.starts_with("replica: 3") { "image: false, " } else { "" };
+        let service = SERVICE.replace("{volume:", &format!("{{{image}volume:"));
         format!(
             "apiVersion: bricklayer/v1\ncluster: test\ntransport: simulated\nnodes: {{{nodes}}}\n{quorum_device}\
-             volumes:\n  data: {{{replicas}, profile: postgresql, bricks: [{bricks}]}}\n{}{SERVICE}",
+             volumes:\n  data: {{{replicas}, profile: postgresql, bricks: [{bricks}]}}\n{}{service}",
             self.fence_devices()
         )
     }

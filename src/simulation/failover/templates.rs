@@ -116,7 +116,6 @@ fn mistakes_get_a_message_with_what_to_write() {
         ("container", "command: [httpd,", "options: [--restart=always,", "sets this option itself"),
         ("samba", "/srv/files/office", "/srv/files", "bob has more rights to these files through share office"),
         ("container", "command: [httpd,", "options: [--stop-timeout=300,", "at most `--stop-timeout=80`"),
-        ("container", "busybox:1.37", "postgres:17", "database: true"),
     ] {
         assert_shows(&validate(&replaced(&template(name), from, to)), &[message]);
     }

@@ -256,7 +256,7 @@ fn the_previous_version_brings_back_the_old_database_and_backups_follow_both_way
 #[test]
 fn a_service_with_a_ban_can_be_removed() {
     let mut cluster = mixed(PAIR.deployed());
-    cluster.edit(" lockstep: true,", "");
+    cluster.edit(" lockstep: true,", " lockstep: false,");
     cluster.edit("  db:\n", "  db:\n    state: absent\n");
     cluster.converge();
     assert!(!cluster.run("node01", "cibadmin -Q").contains("unfit"));

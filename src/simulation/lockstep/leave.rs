@@ -11,7 +11,7 @@ pub(super) fn has_left(sim: &Simulated) -> bool {
 #[test]
 fn leaving_lockstep_changes_nothing_without_allow_disruptive() {
     let open = ("    resources:", "    healGate: prefer\n    acceptDataLoss: a cache\n    resources:");
-    for spec in [spec_with(&[OFF]), spec_with(&[open])] {
+    for spec in [spec_with(&[OFF]), spec_with(&[open, OFF])] {
         let (_, sim) = deployed();
         let before = behaviour(&sim);
         let report = harness::run_allowed(&sim, &spec, None, &Allow::default()).unwrap();
@@ -47,7 +47,7 @@ fn a_service_does_not_leave_lockstep_while_a_replica_is_outdated() {
 fn a_volume_in_lockstep_gets_an_arbiter() {
     let third = [("\nnodes:\n", "\nnodes:\n  node03: {id: 3}\n"), ("plugs: {", "plugs: {node03: vm3, ")];
     let arbiter = [(KEY, "    replica: 3\n    arbiter: 1\n"), ("brick]", "brick, node03:/glvol00/arbiter]")];
-    let spec = spec_with(&[third, arbiter].concat());
+    let spec = spec_with(&[&third[..], &arbiter, &[("    path: /gl", "    image: false\n    path: /gl")]].concat());
     let sim = simulate(cluster_gen::blank([&spec]));
     fulfil(&sim, &spec_with(&[]), None);
     assert_eq!(mount(&sim).unwrap().1, "lockstep");

@@ -1,6 +1,7 @@
 //! Checks that an existing service switches to lockstep without a restart, and as a whole or not at all.
 
 use super::*;
+use crate::model::Risk;
 
 const AFTER_HEAL: (&str, &str) = ("onBoot", "afterHeal");
 
@@ -15,6 +16,12 @@ fn before_switch() -> (Spec, Simulated) {
 fn assert_notice(sim: &Simulated, spec: &Spec, text: &str) {
     let notices = status(sim, spec).notices;
     assert!(notices.iter().any(|notice| notice.contains(text)), "{notices:#?}");
+}
+
+#[track_caller]
+fn assert_degraded(sim: &Simulated, spec: &Spec, text: &str) {
+    let because = status(sim, spec).because;
+    assert!(because.iter().any(|reason| reason.contains(text)), "{because:#?}");
 }
 
 #[test]
@@ -70,7 +77,7 @@ fn the_next_run_finishes_a_switch_whose_daemons_did_not_start() {
 
 type Event = fn(&Simulated, &Spec);
 
-/// What keeps a cluster from switching, each with the notice of `status`.
+/// What keeps a cluster from switching, each with the reason in `status`.
 const OBSTACLES: [(Event, &str); 4] = [
     (|sim, spec| fulfil(sim, spec, Some(Request::Freeze(node("service01")))), "Pacemaker manages service service01"),
     (|sim, _| enable_maintenance_mode(sim), "Pacemaker manages service service01"),
@@ -97,7 +104,7 @@ fn the_default_plans_nothing_until_the_cluster_can_switch() {
         cause(&sim, &spec);
         let steps = describe(&plan(&sim, &spec, None));
         assert!(!steps.contains("lockstep daemon") && !steps.contains("/set"), "{steps}");
-        assert_notice(&sim, &spec, &format!("`bricklayer apply` turns that on once {condition}"));
+        assert_degraded(&sim, &spec, &format!("`bricklayer apply` turns that on once {condition}"));
     }
 }
 
@@ -127,19 +134,24 @@ fn a_cluster_that_is_off_starts_first_and_then_switches() {
 }
 
 #[test]
-fn a_volume_that_was_in_use_before_its_service_switches_only_if_the_spec_asks_for_it() {
+fn a_volume_that_was_in_use_before_its_service_switches_only_if_that_is_allowed() {
     let between = |from, to| &FILE[FILE.find(from).unwrap()..FILE.find(to).unwrap()];
-    let spec = spec_with(&[]);
+    let open = (KEY, "    replica: 2\n    clients: ['*']\n");
+    let spec = spec_with(&[open]);
     let sim = simulate(cluster_gen::blank([&spec]));
     let rest = FILE[FILE.find("    profile:").unwrap()..].replace(SECRET, "");
-    let only_volume = [(between("\ncorosync:", "\nvolumes:"), ""), (&rest, "    clients: ['*']\n")];
+    let only_volume = [(between("\ncorosync:", "\nvolumes:"), ""), (&rest, ""), open, OFF];
     fulfil(&sim, &spec_with(&only_volume), None);
     for _ in 0..2 {
-        fulfil(&sim, &spec, None);
-        assert_eq!(mount(&sim).unwrap().1, "Filesystem");
+        let report = harness::run_allowed(&sim, &spec, None, &Allow::default()).unwrap();
+        assert_blocked(&report.left, "it is a new default");
+        assert_eq!((report.left.steps.len(), &*mount(&sim).unwrap().1), (1, "Filesystem"));
     }
-    assert_notice(&sim, &spec, "write `lockstep: true`");
-    apply_approved(&sim, &spec_with(&[ON]), &Allow::default());
+    assert_degraded(&sim, &spec, "write `lockstep: false` in volume data00");
+    let allowed = simulate(sim.world().clone());
+    apply_approved(&allowed, &spec, &Allow([Risk::Disruptive].into()));
+    assert_eq!(mount(&allowed).unwrap().1, "lockstep");
+    apply_approved(&sim, &spec_with(&[open, ON]), &Allow::default());
     assert_eq!(plan(&sim, &spec, None).steps.len(), 1, "without the key, only the spec in the CIB changes");
     fulfil(&sim, &spec, None);
     assert_eq!(mount(&sim).unwrap().1, "lockstep");
@@ -147,11 +159,11 @@ fn a_volume_that_was_in_use_before_its_service_switches_only_if_the_spec_asks_fo
 
 #[test]
 fn status_says_that_the_promise_does_not_cover_writers_on_several_nodes() {
-    let spec = spec_with(&[("mounts:\n", "mounts:\n  shared: {volume: data00, path: /shared}\n")]);
-    let sim = deploy(&spec);
+    let shared = ("mounts:\n", "mounts:\n  shared: {volume: data00, path: /shared}\n");
+    let sim = deploy(&Spec { errors_if_new: Vec::new(), ..spec_with(&[shared]) });
     assert_eq!(mount(&sim).unwrap().1, "Filesystem");
-    assert_notice(&sim, &spec, "only one mount");
+    assert_degraded(&sim, &spec_with(&[shared]), "only one mount");
     // The mount stays, although the spec omits it.
     fulfil(&sim, &spec_with(&[]), None);
-    assert_notice(&sim, &spec_with(&[]), "node01 also mounts it on /shared");
+    assert_degraded(&sim, &spec_with(&[]), "node01 also mounts it on /shared");
 }

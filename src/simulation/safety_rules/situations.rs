@@ -329,12 +329,14 @@ fn file_server(volume: &str) -> Cluster {
 }
 
 fn replicas() -> Cluster {
-    file_server(&format!("replica: 2, bricks: [node01:{BRICK}, node02:{BRICK}]"))
+    file_server(&format!("replica: 2, lockstep: false, bricks: [node01:{BRICK}, node02:{BRICK}]"))
 }
 
 fn with_stale_second_set() -> Cluster {
     let second = "/bricks/second/brick";
-    let bricks = format!("replica: 2, bricks: [node01:{BRICK}, node02:{BRICK}, node01:{second}, node03:{second}]");
+    let bricks = format!(
+        "replica: 2, lockstep: false, bricks: [node01:{BRICK}, node02:{BRICK}, node01:{second}, node03:{second}]"
+    );
     stale(file_server(&bricks), "node03", second)
 }
 

@@ -42,20 +42,18 @@ impl Expansion {
             disks = nodes.iter().take(2).map(stand_in).collect();
         }
         for (name, entry) in &services {
-            self.add_storage(root, (name, entry), &disks, nodes.len());
+            self.add_storage(root, (name, entry), &disks);
         }
     }
 
-    fn add_storage(&mut self, root: &mut YamlMap, (name, entry): (&str, &YamlEntry), disks: &[NodeDisk], nodes: usize) {
+    fn add_storage(&mut self, root: &mut YamlMap, (name, entry): (&str, &YamlEntry), disks: &[NodeDisk]) {
         let at = ValuesAt(entry.value_position());
         let size: Option<ImageSize> = self.read(SpecPath::of(["services", name, "storage"]), entry);
         let size = at.word(size.unwrap_or(ImageSize::of_bytes(1 << 30)).to_string());
         let (service, name) = (name, &*self.storage_name(name, entry));
         let bricks = at.node(YamlValue::List(disks.iter().map(|disk| brick(disk, name)).collect()));
         let volume = [("replica", at.word(disks.len().to_string())), ("bricks", bricks)];
-        // The default is lockstep only if each node has a brick.
-        let lockstep = (disks.len() == 2 && nodes > 2).then(|| ("lockstep", at.word("true")));
-        self.add_object(root, (SubjectKind::Volume, name), at, volume, lockstep);
+        self.add_object(root, (SubjectKind::Volume, name), at, volume, None);
 
         let is_removed = root.get("services").and_then(|it| it.value.get(service)).is_some_and(is_absent);
         let mount = [("volume", at.word(name)), ("image", at.map([("size", size)]))];

@@ -16,7 +16,7 @@ fn valid(text: &str) -> Spec {
 #[test]
 fn an_office_has_at_most_sixty_lines_beside_the_files_of_the_wiki() {
     let text = with(&simulated_nodes("office"), &["samba", "mediawiki", "postgresql", "backups", "mail"]);
-    assert_eq!(crate::spec::from_bytes("c.yaml", text.clone().into()).open_warnings(), 0, "{text}");
+    assert_eq!(crate::spec::from_bytes("c.yaml", text.clone().into()).findings, [], "{text}");
     let is_file_of_wiki = |line: &&str| line.starts_with("            /") || line.starts_with(&" ".repeat(14));
     let lines = text.lines().filter(|line| !is_file_of_wiki(line)).count();
     assert!(lines <= 60 && text.lines().all(|line| line.len() <= 100), "{lines} lines:\n{text}");

@@ -17,7 +17,7 @@ fn assert_reports(text: &str, severity: Severity, code: &str, part: &str) {
 fn addresses(first: &str, second: &str) -> String {
     format!(
         "{HEAD}nodes:\n  a: {{addresses: {{management: '{first}'}}}}\n  b: {{addresses: {{management: '{second}'}}}}\n\
-         volumes: {{v: {{replica: 2, bricks: [a:/b/v, b:/b/v]}}}}\n"
+         volumes: {{v: {{replica: 2, lockstep: false, bricks: [a:/b/v, b:/b/v]}}}}\n"
     )
 }
 

@@ -5,7 +5,7 @@ use crate::lab::harness::Lab;
 
 const PAIR: &str = "\
 volumes:
-  raised: {replica: 2, bricks: [node01:/glvol00/raised, node02:/glvol00/raised]}
+  raised: {replica: 2, lockstep: false, bricks: [node01:/glvol00/raised, node02:/glvol00/raised]}
 mounts:
   raised: {volume: raised, path: /mnt/raised}
 ";

@@ -46,6 +46,10 @@ impl Lab {
             text =
                 text.replace("    path: /gldata00\n", &format!("    path: /gldata00\n    image: {{size: {size}}}\n"));
         }
+        // The tests that add a third brick are about the heals of GlusterFS itself.
+        if text.contains("    replica: 3\n") && !text.contains("image:") {
+            text = text.replace("    path: /gldata00\n", "    path: /gldata00\n    image: false\n");
+        }
         // Clients in the lab log in without a password. Its network is isolated.
         text.replace("scram-sha-256", "trust")
     }

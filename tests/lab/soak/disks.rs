@@ -10,6 +10,7 @@ const VOLUME: &str = "\
 volumes:
   data:
     replica: 2
+    lockstep: false
     bricks:
       - {node: node01, path: /disk/brick, device: /dev/vdc}
       - {node: node02, path: /disk/brick, device: /dev/vdc, filesystem: ext4}

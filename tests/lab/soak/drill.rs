@@ -108,7 +108,10 @@ fn a_systemd_service_on_three_nodes_is_drilled_with_a_file() {
     lab.sync_configuration(&nodes);
     let key =
         (", identity_file: /etc/cluster/fence_virsh_key", "}\n    secrets: {identity_file: {file: ./fence_virsh_key}");
-    let spec = lab.spec_from("web-server.yaml", &[key, ("{unit: nginx, packages: [nginx]}", "server")]);
+    let spec = lab.spec_from(
+        "web-server.yaml",
+        &[key, ("{size: 1GiB}", "false"), ("{unit: nginx, packages: [nginx]}", "server")],
+    );
     lab.bricklayer(&["apply", "--yes", &spec]).exits(0);
     let drill = lab.start(&["drill", "web", &spec, "--yes", "--timeout=10m"]).end_within(Duration::from_secs(3600));
     drill.exits(0).prints("passed: 6 scenarios").prints("no write lost");

@@ -31,7 +31,7 @@ fn database_spec(lab: &Lab, volume: &str, first_node: &str) -> String {
 volumes:
   data: {{profile: postgresql, {volume}}}
 mounts:
-  data: {{volume: data, path: /data}}
+  data: {{volume: data, path: /data, image: false}}
 fenceDevices:
   hv:
     agent: fence_virsh
@@ -120,8 +120,8 @@ fn a_file_server_grows_and_shrinks_through_a_power_cut_without_losing_a_file() {
     const NODES: [&str; 3] = ["node01", "node02", "node03"];
     let lab = Lab::up(&NODES);
     let spec = |bricks: &str, absent: &str| {
-        let volume =
-            format!("replica: 2, bricks: [{bricks}], absentBricks: [{absent}], options: {{network.ping-timeout: 7}}");
+        let volume = format!("replica: 2, lockstep: false, bricks: [{bricks}], absentBricks: [{absent}]");
+        let volume = volume + ", options: {network.ping-timeout: 7}";
         lab.spec(&NODES, &format!("volumes:\n  data: {{{volume}}}\nmounts:\n  data: {{volume: data, path: /data}}\n"))
     };
     let sums = |node| lab.sh(node, &format!("cd /data/old && {SUMS} && readlink symbolic && stat -c %h hard"));

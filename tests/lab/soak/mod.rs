@@ -36,6 +36,7 @@ mod removal;
 mod replace_node;
 mod resync;
 mod security;
+mod service_link;
 mod shapes;
 mod supervisor;
 mod update;

@@ -8,7 +8,7 @@ use crate::lab::soak::variations::membership::NODES;
 
 const ONE_SET: &str = "\
 volumes:
-  widened: {replica: 2, bricks: [node01:/glvol00/one, node02:/glvol00/one]}
+  widened: {replica: 2, lockstep: false, bricks: [node01:/glvol00/one, node02:/glvol00/one]}
 mounts:
   widened: {volume: widened, path: /mnt/widened}
 ";
@@ -17,6 +17,7 @@ const TWO_SETS: &str = "\
 volumes:
   widened:
     replica: 2
+    lockstep: false
     bricks: [node01:/glvol00/one, node02:/glvol00/one, node01:/glvol00/two, node02:/glvol00/two]
 mounts:
   widened: {volume: widened, path: /mnt/widened}

@@ -13,6 +13,7 @@ mounts:
 volumes:
   data:
     replica: 2
+    lockstep: false
     bricks: [node01:/glvol00/brick, node02:/glvol00/brick]
 {volume}"
     )

@@ -46,7 +46,10 @@ impl Shape {
             let first = volume * 2 * self.sets;
             let bricks: Vec<String> = (first..first + 2 * self.sets).map(brick).collect();
             let bricks = bricks.join(", ");
-            let _ = writeln!(yaml, "  v{volume}: {{replica: 2, bricks: [{bricks}], profile: db-workload}}");
+            let _ = writeln!(
+                yaml,
+                "  v{volume}: {{replica: 2, lockstep: false, bricks: [{bricks}], profile: db-workload}}"
+            );
             let (one, other) = (first % self.nodes, (first + 1) % self.nodes);
             let nodes = format!("[n{one:03}, n{other:03}]");
             let _ = writeln!(mounts, "  m{volume}: {{volume: v{volume}, path: /data/{volume}, nodes: {nodes}}}");

@@ -45,16 +45,21 @@ fn prefix_of(address: &str) -> &'static str {
 
 fn routes(world: &World, at: &NodeName, address: &str) -> Output {
     let prefix = prefix_of(address);
-    let aliases = world.nodes[at].aliases.iter().enumerate().filter(|(_, alias)| is_within(&alias.ip, address, prefix));
-    let format_line = |(number, alias): (usize, &Alias)| {
-        if let Ok(ip) = alias.ip.parse::<Ipv6Addr>() {
+    let is_near = |alias: &Alias| is_within(&alias.ip, address, prefix);
+    let format_line = |number: usize, own: &str| {
+        if let Ok(ip) = own.parse::<Ipv6Addr>() {
             let network = Ipv6Addr::from_bits(ip.to_bits() >> 64 << 64);
             return format!("{network}/{prefix} dev eth{number} proto kernel metric 256 pref medium\n");
         }
-        let network = alias.ip.rsplit_once('.').map_or("", |(network, _)| network);
-        format!("{network}.0/{prefix} dev eth{number} proto kernel scope link src {} \n", alias.ip)
+        let network = own.rsplit_once('.').map_or("", |(network, _)| network);
+        format!("{network}.0/{prefix} dev eth{number} proto kernel scope link src {own} \n")
     };
-    printed(aliases.map(format_line).collect::<Vec<_>>().concat())
+    // A simulated service runs with any address, so the first interface reaches each network that no node is in.
+    if !world.nodes.values().flat_map(|node| &node.aliases).any(is_near) {
+        return printed(format_line(0, address));
+    }
+    let aliases = world.nodes[at].aliases.iter().enumerate().filter(|(_, alias)| is_near(alias));
+    printed(aliases.map(|(number, alias)| format_line(number, &alias.ip)).collect::<Vec<_>>().concat())
 }
 
 fn is_within(ip: &str, network: &str, length: &str) -> bool {

@@ -153,6 +153,9 @@ proptest! {
             SecretRef::Env(name) => panic!("{name} is not in cluster.conf"),
         });
         prop_assert!(!check_all(&draft.spec).has_errors());
+        // `import` accepts a database without a volume.
+        let is_accepted = draft.spec.exceptions.remove(&crate::desired::Exception::DatabaseStorage).is_some();
+        prop_assert_eq!(is_accepted, !std::mem::take(&mut spec.errors_if_new).is_empty());
         prop_assert_eq!(&draft.spec, &spec, "{}\n{}", text, rendered.text);
     }
 }

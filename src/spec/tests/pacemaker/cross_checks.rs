@@ -76,7 +76,7 @@ fn the_ping_timeout_needs_a_minimum_only_without_client_quorum() {
         let text = with_nodes(3);
         let text = text.replace("replica: 2", "replica: 3\n    arbiter: 1");
         let text = text.replace("node02:/glvol00/brick]", "node02:/glvol00/brick, node03:/glvol00/brick]");
-        findings_in(&text.replace(PROFILE, option))
+        findings_in(&text.replace(PROFILE, option).replace("    path:", "    image: false\n    path:"))
     };
     assert_eq!(arbiter(&option(low)), [""; 0]);
     let without = arbiter(&option(&format!("{low}, cluster.quorum-type: none")));
@@ -122,7 +122,7 @@ fn short_timeouts_of_other_resources_cause_warnings() {
     assert_eq!(findings_in(&postgres_ha_with(&[WITHOUT_LOCKSTEP, (MOUNT, &lsb)])), ["operation-timeout @ stop: 60s"]);
     assert!(!is_rejected(MOUNT, &lsb), "the script may not access files");
     let short = "- ip: {address: 192.168.7.99/24, timeouts: {stop: 5s}}";
-    assert_findings_after("- ip: {address: 192.168.7.99/24, monitorLink: true}", short, &["short-timeout @ stop: 5s"]);
+    assert_findings_after("- ip: {address: 192.168.7.99/24}", short, &["short-timeout @ stop: 5s"]);
     let alone = |resource: &str| findings_in(&format!("{POSTGRES_HA}  s2: {{resources: [{resource}]}}\n"));
     assert_eq!(alone("{systemd: {unit: nginx, timeouts: {stop: 60s}}}"), ["short-timeout @ stop: 60s"]);
     assert_eq!(alone("{systemd: {unit: nginx, timeouts: {stop: 91s, start: 30s}}}"), [""; 0]);
@@ -192,27 +192,18 @@ fn a_database_needs_a_volume_with_suitable_options() {
     assert_findings_after(PROFILE, &option(policy), &[&format!("favorite-child @ {policy}")]);
     assert!(is_rejected(PROFILE, &option(policy)));
     assert_findings_after(PROFILE, &option("cluster.favorite-child-policy: none"), &[]);
-    assert_findings_after(&format!("    {PROFILE}\n"), "", &["database-profile @ data00"]);
+    assert_findings_after(&format!("    {PROFILE}\n"), "", &[]);
+    assert_findings_after(PROFILE, "profile: none", &[]);
+    assert_findings_after(PROFILE, "options: {performance.write-behind: on}", &["database-profile @ data00"]);
     assert_findings_after(PROFILE, &option("performance.write-behind: on"), &["database-profile @ data00"]);
     let both = option("performance.write-behind: on, performance.stat-prefetch: on");
     assert!(message(&[(PROFILE, &both)], "database-profile").contains("unexpected data beyond EOF"));
     let message = message(&[(PROFILE, &option("performance.write-behind: on"))], "database-profile");
     assert!(message.contains("`performance.write-behind`"), "{message}");
-    assert!(!is_rejected(&format!("    {PROFILE}\n"), ""), "it is a warning");
 }
 
 #[test]
 fn two_replicas_with_client_quorum_prevent_a_failover() {
-    let message = message(&[(PROFILE, &option("cluster.quorum-type: auto"))], "replica-2");
+    let message = message(&[WITHOUT_LOCKSTEP, (PROFILE, &option("cluster.quorum-type: auto"))], "replica-2");
     assert!(message.contains("no service can fail over"), "{message}");
-}
-
-#[test]
-fn the_risk_of_two_replicas_is_only_mentioned_by_validate_if_fencing_and_a_heal_gate_reduce_it() {
-    let open_warnings = |text: String| from_bytes("test.yaml", text.into_bytes()).open_warnings();
-    assert_eq!(open_warnings(POSTGRES_HA.to_owned()), 0);
-    let gate = "    healGate: prefer\n    acceptDataLoss: a test\n    autostart: false\n";
-    assert_eq!(open_warnings(postgres_ha_with(&[("    autostart: false\n", gate)])), 1);
-    let without_service = POSTGRES_HA.split("services:").next().unwrap_or_default().to_owned();
-    assert!(open_warnings(without_service) > 0, "systemd mounts the volume on all nodes");
 }

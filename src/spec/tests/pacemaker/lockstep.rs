@@ -40,10 +40,8 @@ fn the_default_is_not_saved_in_the_cib() {
 }
 
 #[test]
-fn the_default_keeps_no_service_away_from_a_node() {
-    let anywhere = with_nodes(3).replace("restricted: true, ", "");
-    assert!(uses_lockstep(&with_nodes(3)) && !uses_lockstep(&anywhere));
-    assert!(uses_lockstep(&anywhere.replace(REPLICA, &format!("{KEY}{REPLICA}"))));
+fn a_node_without_a_brick_does_not_end_the_default() {
+    assert!(uses_lockstep(&with_nodes(3)) && uses_lockstep(&with_nodes(3).replace("restricted: true, ", "")));
 }
 
 #[test]

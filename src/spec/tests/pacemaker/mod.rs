@@ -52,7 +52,8 @@ fn message(replacements: &[(&str, &str)], code: &str) -> String {
 /// Whether `postgres-ha.yaml` becomes invalid when the text `from` is replaced by `to`.
 #[track_caller]
 fn is_rejected(from: &str, to: &str) -> bool {
-    from_bytes("test.yaml", postgres_ha_with(&[(from, to)]).into_bytes()).spec.is_none()
+    let findings = from_bytes("test.yaml", postgres_ha_with(&[(from, to)]).into_bytes()).findings;
+    findings.iter().any(|located| located.finding.severity != Severity::Warning)
 }
 
 const TWO_NODES: &str =
@@ -72,19 +73,18 @@ fn with_nodes(count: usize) -> String {
 }
 
 #[test]
-fn two_replicas_get_a_warning_only_without_lockstep() {
-    for text in [POSTGRES_HA, include_str!("../../../../specs/postgres-ha-tuned.yaml")] {
+fn two_replicas_run_in_lockstep_or_the_spec_says_that_they_do_not() {
+    let article = include_str!("../../../../specs/article.yaml");
+    for text in [POSTGRES_HA, &postgres_ha_with(&[WITHOUT_LOCKSTEP]), &with_nodes(3), article] {
         assert_eq!(from_bytes("test.yaml", text.into()).findings, []);
     }
-    let loaded = from_bytes("test.yaml", postgres_ha_with(&[WITHOUT_LOCKSTEP]).into());
-    assert!(loaded.spec.is_some());
-    assert_eq!(loaded.findings.len(), 1);
-    assert_eq!(
-        loaded.findings[0].finding.message,
-        "with two replicas, only timely fencing prevents a split-brain: a node that loses contact continues alone \
-         after 43 s and must be fenced within 20 s token + 2 s consensus + 2 s fence delay + 4 s fencing + 2 s margin \
-         = 30 s; if fencing hangs or fails, both replicas can change"
-    );
+    let shared = postgres_ha_with(&[("mounts:\n", "mounts:\n  shared: {volume: data00, path: /shared}\n")]);
+    let one_node = with_nodes(3).replace("{node01: 1, node02: 2}", "{node01: 1, node03: 2}");
+    for text in [article.replace("    lockstep: false\n", ""), shared, one_node] {
+        let findings = from_bytes("test.yaml", text.into()).findings;
+        let found: Vec<_> = findings.iter().map(|it| (it.finding.code, it.finding.severity)).collect();
+        assert_eq!(found, [("replica-2", Severity::ErrorIfNew)]);
+    }
 }
 
 #[test]

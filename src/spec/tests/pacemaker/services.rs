@@ -2,7 +2,7 @@
 
 use super::*;
 
-const IP: &str = "- ip: {address: 192.168.7.99/24, monitorLink: true}";
+const IP: &str = "- ip: {address: 192.168.7.99/24}";
 const MOUNT: &str = "- mount: gldata00";
 const DATA: &str = "dataDir: /gldata00/pgsql";
 const ACCESS: &str = "access: [host all all 192.168.7.0/24 scram-sha-256]";

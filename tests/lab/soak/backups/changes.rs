@@ -13,7 +13,7 @@ fn a_running_database_gets_a_backup_that_survives_a_cancelled_restore_and_a_brea
     let lab = &cluster.lab;
     // A second volume stands in for a share that both nodes mount.
     let write_spec = |backups: &str| {
-        let share = "volumes:\n  share: {replica: 2, bricks: [node01:/glvol00/share, node02:/glvol00/share]}\n";
+        let share = "volumes:\n  share: {replica: 2, lockstep: false, bricks: [node01:/glvol00/share, node02:/glvol00/share]}\n";
         let mount = "mounts:\n  share: {volume: share, path: /share}\n";
         let backups = format!("\nbackups: {{{backups}}}\nservices:");
         lab.spec_from("lockstep.yaml", &[("volumes:\n", share), ("mounts:\n", mount), ("\nservices:", &backups)]);

@@ -9,7 +9,7 @@ const LISTING: &str = "cd /shared && find . -path ./.trashcan -prune -o -printf 
 /// A volume that both nodes mount, with the backup `nightly`.
 pub(super) fn deploy(mut cluster: BackedUp) -> BackedUp {
     let body = format!(
-        "volumes: {{shared: {{replica: 2, bricks: [node01:/glvol00/brick, node02:/glvol00/brick]}}}}\n\
+        "volumes: {{shared: {{replica: 2, lockstep: false, bricks: [node01:/glvol00/brick, node02:/glvol00/brick]}}}}\n\
          mounts: {{shared: {{volume: shared, path: /shared, options: [acl]}}}}\n\
          backups: {{nightly: {{volume: shared, verify: never, password: {{file: ./password}}, repository: {}}}}}\n",
         cluster.repository

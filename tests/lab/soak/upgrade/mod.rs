@@ -144,7 +144,7 @@ fn the_backups_of_a_release_restore_the_times_before_and_after_its_own_restore()
     let files =
         format!("files: {{volume: shared, password: {{file: ./password}}, repository: {}}}", cluster.repository);
     for (section, entry) in [
-        ("volumes", "shared: {replica: 2, bricks: [node01:/glvol00/shared, node02:/glvol00/shared]}"),
+        ("volumes", "shared: {replica: 2, lockstep: false, bricks: [node01:/glvol00/shared, node02:/glvol00/shared]}"),
         ("mounts", "shared: {volume: shared, path: /shared}"),
         ("backups", &files),
     ] {

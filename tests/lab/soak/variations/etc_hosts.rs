@@ -8,7 +8,7 @@ nodes:
   node01: {addresses: {storage: {name: store01, ip: 192.168.9.11}}}
   node02: {addresses: {storage: {name: store02, ip: 192.168.9.12}}}
 volumes:
-  data00: {replica: 2, bricks: [node01:/glvol00/brick, node02:/glvol00/brick]}
+  data00: {replica: 2, lockstep: false, bricks: [node01:/glvol00/brick, node02:/glvol00/brick]}
 ";
 const BLOCK: &str = "\
 # bricklayer lab: begin

@@ -15,6 +15,7 @@ cd /glvol00/brick/.glusterfs && gfid=$(basename $(find . -samefile $file)) && to
 fn a_node_joins_only_after_its_bricks_have_healed_and_both_join_after_a_total_power_loss() {
     let lab = Lab::up(&NODES);
     let volume = "volumes:\n  data00:\n    replica: 2\n    bricks: [node01:/glvol00/brick, node02:/glvol00/brick]\n    \
+                  lockstep: false\n    \
                   options: {network.ping-timeout: 12}\nmounts:\n  data00: {volume: data00, path: /data00, nodes: [node01]}\n";
     let spec = cluster_spec(&lab, "lab", "{token: 3s, start: afterHeal}", volume);
     lab.apply(&spec).exits(0);

@@ -10,6 +10,7 @@ const BODY: &str = "\
 volumes:
   two:
     replica: 2
+    lockstep: false
     bricks: [node01:/glvol00/two, node02:/glvol00/two]
     options: {network.ping-timeout: 7}
   three:
