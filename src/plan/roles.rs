@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::planner::{Assessment, Planner};
-use crate::desired::{MountResource, Spec, Volume};
+use crate::desired::{Spec, Volume};
 use crate::model::Roles;
 use crate::model::{Blocked, Condition, NodeName, PacemakerConfig, ServiceName, Step, VolumeName};
 use crate::observed::PlanContext;
@@ -114,9 +114,6 @@ pub(crate) trait DependencySteps: Sync {
 pub(crate) trait LockstepSteps: Sync {
     /// The wait until both replicas are current. `None` if they are, or if the volume has no record.
     fn await_resync(&self, cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -> Option<Step>;
-
-    /// Whether a transaction must leave this mount with the `Filesystem` agent.
-    fn keeps_plain_agent(&self, cx: &PlanContext<'_>, mount: &MountResource) -> bool;
 
     /// Declares the replicas on `from` the only current ones. The error is a blocked step.
     fn recover<'a>(

@@ -18,7 +18,6 @@ const SAFE_PROGRAMS: &[&str] = &[
     "release-hold",
     "hold-daemons",
     "heal-now",
-    "hand-over",
     "start-glusterd",
     "listen-on-ipv6",
     "make-brick",

@@ -129,7 +129,6 @@ const SCRIPTS_WITHOUT_STEPS: &[&str] = &[
     // They print nothing for a healthy cluster. The lab's test of the move to lockstep runs them.
     "query-lockstep-support",
     "query-lockstep-clients",
-    "hand-over",
     // Prints nothing, and is used only for disaster recovery.
     "go-on-alone",
     // Prints nothing. The lab's test of a dead brick and a power cut without lockstep covers it.

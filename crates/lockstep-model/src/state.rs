@@ -308,7 +308,7 @@ impl State {
         Self { nodes: [node; 2], ..Self::default() }
     }
 
-    /// The daemons start for the first time, and inherit the client of a service that runs on this node.
+    /// The daemons start for the first time under a running client. The rules allow that, although a plan stops it first.
     pub fn takeover(active: Side) -> Self {
         Self { client: Self::healthy(active).client, ..Self::first_start() }
     }

@@ -5,7 +5,7 @@ use crate::fencing::{devices, sbd_script, stonith_admin};
 use crate::gluster::cli::{self, peers};
 use crate::gluster::{self, brick_queries, brick_setup};
 use crate::host::{self, files, findmnt, ip, lease, lifecycle, logs, packages, queries, secrets, traces};
-use crate::lockstep::{self, hand_over};
+use crate::lockstep::{self, other_clients};
 use crate::pacemaker::tools::{cibadmin, crm_attribute, crm_mon, crm_node, crm_resource, first_cib};
 use crate::postgresql::{catalog, data_directory, upgrade};
 use crate::program::{self, Call};
@@ -216,11 +216,10 @@ fn cluster_fake(name: &str) -> Option<(Fake, Option<&'static str>)> {
         "sbd" => (sbd_script::script, None),
         "check-cib" => (cibadmin::check_cib, None),
         "push-cib" => (cibadmin::push_cib, None),
-        "hand-over" => (hand_over::hand_over, None),
         // Simulated nodes have a recent kernel.
         "query-lockstep-support" => (|_, _, _| program::silent(), None),
         "query-lockstep-daemon" => (lockstep::progress::query_daemon, None),
-        "query-lockstep-clients" => (hand_over::query_clients, None),
+        "query-lockstep-clients" => (other_clients::query_clients, None),
         "query-agent" => (devices::query_agent, None),
         "query-authkey" => (authkey::query_authkey, None),
         "make-authkey" => (authkey::make_authkey, None),

@@ -63,11 +63,7 @@ impl MountResource {
     ///
     /// A lockstep volume has an agent that wraps `Filesystem`. Its client uses only the local glusterd, because the
     /// daemon changes the quorum there.
-    pub(crate) fn agent_for(
-        &self,
-        storage: StorageSections<'_>,
-        in_lockstep: bool,
-    ) -> (Agent, BTreeMap<String, String>) {
+    fn agent_for(&self, storage: StorageSections<'_>, in_lockstep: bool) -> (Agent, BTreeMap<String, String>) {
         let mut agent = heartbeat("Filesystem");
         let Some(mount) = storage.mounts.get(&self.name) else { return (agent, BTreeMap::new()) };
         if mount.uses_image() {

@@ -165,10 +165,9 @@ fn other_client(image: &ImageMount<'_>) -> Option<Blocked> {
     let query = switch::client_problems(mount.volume.as_str(), mount.volume_path().as_str(), &hosts);
     let answers: Vec<_> = cx.spec.nodes.keys().map(|node| (node, cx.query(node, &query))).collect();
     let client = answers.iter().find_map(|(node, answer)| {
-        answer.known()?.iter().find_map(|problem| match problem {
-            ClientProblem::OtherMount(path) => Some(format!("{node} also mounts the volume on {path}")),
-            ClientProblem::OtherMachine(address) => Some(format!("the volume has a client at {address}")),
-            ClientProblem::Disconnected => None,
+        answer.known()?.first().map(|problem| match problem {
+            ClientProblem::OtherMount(path) => format!("{node} also mounts the volume on {path}"),
+            ClientProblem::OtherMachine(address) => format!("the volume has a client at {address}"),
         })
     })?;
     Some(refusal(format!("{client}, and a move would lose its changes"), "unmount it there"))

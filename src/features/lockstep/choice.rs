@@ -2,7 +2,7 @@
 //!
 //! - The default applies only once nothing would hold up the switch. Until then, a degraded cluster is repaired and
 //!   changed as one without lockstep.
-//! - If the switch can lock out unknown clients, or moves the service, it is a new default that waits.
+//! - If the switch can lock out unknown clients, or stops the service, it is a new default that waits.
 //! - A volume that runs in lockstep stays so for as long as the spec allows it.
 //! - A request, such as a drain, switches nothing on or off.
 
@@ -99,13 +99,10 @@ fn keep(name: &VolumeName) -> String {
 /// What users can notice when the volume begins to run in lockstep.
 fn disruption(cx: &PlanContext<'_>, cib: Option<&Cib>, name: &VolumeName, volume: &Volume) -> Option<String> {
     let service = desired::service(cx.spec, name)?;
-    if is_adopted(cx, cib, name, volume) {
-        return Some(format!("any client other than service {service} then gets errors while a brick is away"));
-    }
-    let pacemaker = running_pacemaker(cx)?;
-    let mut nodes = pacemaker.state.group(service.as_str()).flat_map(|member| &member.on);
-    let node = nodes.find(|node| !volume.bricks.iter().any(|brick| brick.node.as_str() == *node))?;
-    Some(format!("service {service} moves from {node} to a node with a brick"))
+    let stops = (MountAgent::observed(cx, name) == MountAgent::Plain).then(|| format!("service {service} stops once"));
+    let others = is_adopted(cx, cib, name, volume)
+        .then(|| format!("any client other than service {service} then gets errors while a brick is away"));
+    stops.into_iter().chain(others).reduce(|first, second| format!("{first}, and {second}"))
 }
 
 /// Whether the volume runs in lockstep, or has begun to switch.
@@ -130,20 +127,16 @@ fn obstacle(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -> Option<
     let unsupported = unsupported.filter(|_| awaits_switch(cx, name, volume));
     let problems = || clients.iter().filter_map(|(node, answer)| Some((node, answer.known()?)));
     let other_client = problems().find_map(|(node, problems)| {
-        problems.iter().find_map(|problem| match problem {
-            ClientProblem::OtherMount(path) => Some(format!("{node} also mounts it on {path}")),
-            ClientProblem::OtherMachine(address) => Some(format!("it has a client at {address}")),
-            ClientProblem::Disconnected => None,
+        problems.first().map(|problem| match problem {
+            ClientProblem::OtherMount(path) => format!("{node} also mounts it on {path}"),
+            ClientProblem::OtherMachine(address) => format!("it has a client at {address}"),
         })
     });
-    let disconnected = problems().find(|(_, problems)| !problems.is_empty());
-    let disconnected = disconnected.map(|(node, _)| format!("the client on {node} reaches both bricks"));
     let unlisted = clients.iter().find(|(_, answer)| answer.known().is_none() && awaits_switch(cx, name, volume));
     let unlisted = unlisted.map(|(node, _)| format!("{node} can list the clients of the volume"));
-    let delay = delay(cx, name, volume).or(disconnected).or(unlisted);
-    other_client
-        .or(unsupported)
-        .or(delay.map(|until| format!("{} turns that on once {until}", cx.suggest(Next::Apply))))
+    let delay = delay(cx, name, volume).or(unlisted);
+    other_client.or(unsupported).or(delay
+        .map(|until| format!("{} turns that on once {until}", cx.suggest(Next::ApplyAllowing(&[Risk::Disruptive])))))
 }
 
 /// The spec does not show mounts that it omits, clients on other machines, or that an earlier release has adopted the

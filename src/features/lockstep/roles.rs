@@ -6,7 +6,7 @@ use super::state::{self, MountAgent};
 use super::{choice, defaults, planner, recovery, rules, runbook, status, takeover};
 use crate::desired::roles::Lockstep;
 use crate::desired::roles::SpecRules;
-use crate::desired::{MountResource, Service, Spec, Volume};
+use crate::desired::{Service, Spec, Volume};
 use crate::model::{
     Chapter, Condition, Findings, Instruction, LockstepStatus, NodeName, ResyncStatus, ServiceName, Status, Step,
     VolumeName,
@@ -109,10 +109,6 @@ impl ServiceRequirements for Lockstep {
 impl LockstepSteps for Lockstep {
     fn await_resync(&self, cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -> Option<Step> {
         planner::wait_for_record(cx, name, volume)
-    }
-
-    fn keeps_plain_agent(&self, cx: &PlanContext<'_>, mount: &MountResource) -> bool {
-        planner::keeps_plain_agent(cx, mount)
     }
 
     fn recover<'a>(

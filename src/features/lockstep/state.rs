@@ -136,23 +136,6 @@ pub(crate) fn unfenced_node<'a>(spec: &'a Spec, pacemaker: &PacemakerState) -> O
     })
 }
 
-/// A message and a hint, if the service still uses the mount from before the switch. That mount keeps its TCP timeout.
-pub(crate) fn remount_notice(
-    cx: &PlanContext<'_>,
-    pacemaker: &PacemakerState,
-    name: &VolumeName,
-    volume: &Volume,
-) -> Option<(String, String)> {
-    let record = ReplicaRecord::of(pacemaker, name, volume);
-    record.reports.values().flatten().find(|report| report.has_inherited_client)?;
-    let service = desired::service(cx.spec, name)?;
-    let message = format!(
-        "service {service} mounted volume {name} before it moved to lockstep: no write can be lost, but slow fencing \
-         of the other node can restart the service"
-    );
-    Some((message, format!("run {} to mount it again, which interrupts it once", cx.suggest(Next::Restart(service)))))
-}
-
 /// Whether the node is in the cluster, so that its attributes count.
 pub(crate) fn is_member(pacemaker: &PacemakerState, node: &NodeName) -> bool {
     pacemaker.state.member(node.as_str()).is_some_and(|member| member.online && !member.unclean)

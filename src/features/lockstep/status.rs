@@ -4,12 +4,11 @@ use super::choice;
 use super::disk_report::{self, DiskReport};
 use super::program;
 use super::state::{
-    ReplicaRecord, awaits_switch, has_options, is_daemon_running, is_member, needs_record, remount_notice, resync,
-    unfenced_node,
+    ReplicaRecord, awaits_switch, has_options, is_daemon_running, is_member, needs_record, resync, unfenced_node,
 };
 use crate::desired::{Volume, lockstep as desired};
 use crate::features::rgmanager::state::Rgmanager;
-use crate::model::{LockstepStatus, Next, NodeName, Observed, ReplicaStatus, Status, VolumeName};
+use crate::model::{LockstepStatus, Next, NodeName, Observed, ReplicaStatus, Risk, Status, VolumeName};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::PacemakerState;
@@ -65,15 +64,16 @@ pub(super) fn add_reasons(cx: &PlanContext<'_>, status: &mut Status, degraded: &
         if awaits_switch && has_options(&GlusterState::observed(cx), name.as_str()) {
             degraded.push(format!(
                 "the move of volume {name} to lockstep is not complete, so its service cannot fail over: run {}",
-                cx.suggest(Next::Apply)
+                cx.suggest(Next::ApplyAllowing(&[Risk::Disruptive]))
             ));
         } else if awaits_switch {
-            status.notices.push(uncovered(name, &format!("run {} to turn that on", cx.suggest(Next::Apply))));
+            status.notices.push(uncovered(
+                name,
+                &format!("run {} to turn that on", cx.suggest(Next::ApplyAllowing(&[Risk::Disruptive]))),
+            ));
         } else if needs_record(cx, name, volume) {
             degraded.extend(reasons(cx, pacemaker, name, volume));
             degraded.extend(without_fencing(cx, pacemaker, name));
-            let remount = remount_notice(cx, pacemaker, name, volume);
-            status.notices.extend(remount.map(|(message, hint)| format!("{message}; {hint}")));
         }
     }
 }

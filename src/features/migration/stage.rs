@@ -9,18 +9,11 @@ use crate::features::lockstep::state::has_options;
 use crate::model::{AbsPath, NodeName, Request, VolumeName, canonical_host};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
-use crate::plan::pause;
 use crate::tools::disks::{self, BrickDir};
 use crate::tools::gluster::{BrickInfo, VolumeInfo};
 
 /// Changes `spec`, which is that of `cx` with the objects that it omits.
 pub(crate) fn apply(cx: &PlanContext<'_>, spec: &mut Cow<'_, Spec>) {
-    // Lockstep can take over a mount only while the service runs.
-    for name in pause::interrupted_volumes(cx) {
-        if cx.spec.volumes[name].uses_lockstep() && !has_options(&GlusterState::observed(cx), name.as_str()) {
-            spec.to_mut().volumes.entry(name.clone()).and_modify(|volume| set_lockstep(volume, false));
-        }
-    }
     // `node replace` moves the bricks of its node by itself.
     if matches!(cx.intent.request, Some(Request::Replace(_))) {
         return;

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{gate_rules, link_monitors};
 use crate::desired::heal_gates::agent_installed;
 use crate::desired::roles::Dependencies;
-use crate::desired::roles::Lockstep;
 use crate::desired::roles::Watchdogs;
 use crate::desired::timing::{self, FenceTimes};
 use crate::desired::{
@@ -20,7 +19,6 @@ use crate::observed::database::{self, DatabaseState};
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner::Assessment;
 use crate::plan::roles::DependencySteps;
-use crate::plan::roles::LockstepSteps;
 use crate::plan::roles::PlanRoles;
 use crate::plan::roles::WatchdogWait;
 use crate::plan::{agent_secrets, gate_agent, mounts, volumes};
@@ -152,11 +150,6 @@ fn resources(cx: &PlanContext<'_>, times: &FenceTimes, name: &ServiceName, servi
 }
 
 fn agent(cx: &PlanContext<'_>, service: &ServiceName, resource: &Resource) -> (Agent, BTreeMap<String, String>) {
-    if let Resource::Mount(mount) = resource
-        && Lockstep.keeps_plain_agent(cx, mount)
-    {
-        return mount.agent_for(cx.spec.storage(), false);
-    }
     let (agent, mut parameters) = resource.settings().agent(cx.spec.storage(), service);
     if let Some(database) = resource.as_database::<dyn DatabaseState>() {
         parameters.extend(database.parameters(cx, service));

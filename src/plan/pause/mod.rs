@@ -30,17 +30,6 @@ fn running_pacemaker(cx: &PlanContext<'_>) -> Option<PacemakerState> {
     is_needed.then(|| PacemakerState::observed(cx).known().cloned())?
 }
 
-/// The volumes of the services that are paused, or that have not started yet after a pause of this run.
-pub(crate) fn interrupted_volumes<'a>(cx: &PlanContext<'a>) -> Vec<&'a VolumeName> {
-    let Some(pacemaker) = running_pacemaker(cx) else { return Vec::new() };
-    let is_interrupted = |(name, _): &(&ServiceName, &Service)| {
-        let was_paused = || cx.intent.ran.contains(&subjects::service(name).step_id(Verb::Resume));
-        hold(&pacemaker, name).is_some() || (was_paused() && pacemaker.state.owner(name.as_str()).is_none())
-    };
-    let services = cx.spec.present_services().filter(is_interrupted);
-    services.flat_map(|(_, service)| service.volumes(cx.spec)).map(|(name, _)| name).collect()
-}
-
 pub(crate) fn problems(cx: &PlanContext<'_>) -> Vec<String> {
     let Some(pacemaker) = running_pacemaker(cx) else { return Vec::new() };
     let problem = |(name, _): (&ServiceName, &Service)| {

@@ -102,7 +102,7 @@ fn a_service_on_a_node_without_a_brick_moves_for_lockstep_only_if_that_is_allowe
     assert_eq!(cluster.request(Request::Relocate(node("db"), node("node03"))).verdict, Verdict::UpToDate);
     cluster.edit("lockstep: false, ", "");
     let report = apply_without_allow(&cluster);
-    assert_shows(&report_text(&report), &["moves from node03", "write `lockstep: false` in volume data"]);
+    assert_shows(&report_text(&report), &["service db stops once", "write `lockstep: false` in volume data"]);
     assert_eq!((report.left.steps.len(), cluster.active_node()), (1, Some(node("node03"))));
     cluster.converge();
     assert_healthy(&cluster);

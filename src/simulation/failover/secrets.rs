@@ -88,7 +88,8 @@ fn a_token_of_a_fence_agent_works_where_the_error_about_an_inline_secret_points(
 
 #[test]
 fn a_password_of_a_resource_agent_works_where_the_error_about_an_inline_secret_points() {
-    let with = |settings: &str| format!("{SMALL}      - ocf: {{agent: heartbeat:mysql, database: false, {settings}}}\n");
+    let with =
+        |settings: &str| format!("{SMALL}      - ocf: {{agent: heartbeat:mysql, database: false, {settings}}}\n");
     let secret = "test_passwd: {file: ./test_passwd.secret}";
     assert_shows(&validate(&with("parameters: {test_passwd: sample}")), &["inline-secret", secret]);
     assert_in_store(&with(&format!("secrets: {{{secret}}}")), "db-mysql", "test_passwd");

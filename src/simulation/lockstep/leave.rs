@@ -24,7 +24,7 @@ fn leaving_lockstep_changes_nothing_without_allow_disruptive() {
         assert!(has_left(&sim));
 
         let by_default = spec_with(&[]);
-        apply_approved(&sim, &by_default, &Allow::default());
+        apply_approved(&sim, &by_default, &Allow([Risk::Disruptive].into()));
         assert_eq!((status(&sim, &by_default).health, &*mount(&sim).unwrap().1), (Health::Healthy, "lockstep"));
     }
 }

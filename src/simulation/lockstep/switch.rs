@@ -1,4 +1,4 @@
-//! Checks that an existing service switches to lockstep without a restart, and as a whole or not at all.
+//! Checks that an existing service switches to lockstep with one allowed restart, and as a whole or not at all.
 
 use super::*;
 use crate::model::Risk;
@@ -13,38 +13,55 @@ fn before_switch() -> (Spec, Simulated) {
 }
 
 #[track_caller]
-fn assert_notice(sim: &Simulated, spec: &Spec, text: &str) {
-    let notices = status(sim, spec).notices;
-    assert!(notices.iter().any(|notice| notice.contains(text)), "{notices:#?}");
-}
-
-#[track_caller]
 fn assert_degraded(sim: &Simulated, spec: &Spec, text: &str) {
     let because = status(sim, spec).because;
     assert!(because.iter().any(|reason| reason.contains(text)), "{because:#?}");
 }
 
 #[test]
-fn an_ordinary_apply_switches_a_running_service_and_names_the_remount() {
+fn a_running_service_switches_only_if_its_restart_is_allowed() {
     let (spec, sim) = before_switch();
-    assert_notice(&sim, &spec, "does not run in lockstep: run `bricklayer apply`");
-    let (owner, _, since) = mount(&sim).unwrap();
-    apply_approved(&sim, &spec, &Allow::default());
+    let before = mount(&sim).unwrap();
+    let report = harness::run_allowed(&sim, &spec, None, &Allow::default()).unwrap();
+    assert_blocked(&report.left, "it is a new default");
+    assert_eq!((mount(&sim).unwrap(), runs_daemon(&sim, "node01")), (before, false));
+
+    let is_mounted_beside_a_daemon = || {
+        let is_plain = mount(&sim).is_some_and(|(_, agent, _)| agent == "Filesystem");
+        assert!(!(is_plain && runs_daemon(&sim, "node01")), "a daemon runs beside a client that it cannot pause");
+    };
+    let transport = RecordingTransport::new(&sim, &spec).before_each_batch(&is_mounted_beside_a_daemon);
+    let (allow, limit) = (&Allow([Risk::Disruptive].into()), Duration::from_secs(600));
+    let approval = Some(Approval::of(&plan(&sim, &spec, None)));
+    let apply = ApplyOptions { spec: &spec, allow, owner: "first", limit, request: None, approval };
+    let report = with_paused_clock(harness::apply(&transport, &apply, |_| ())).unwrap();
+    assert_eq!(report.verdict, Verdict::UpToDate, "{}", describe(&report.left));
+    assert_eq!(report.done.iter().filter(|step| step.id.0.contains("/pause")).count(), 1, "{:#?}", report.done);
     sim.world().advance(60_000);
-    assert_eq!(mount(&sim).unwrap(), (owner, "lockstep".to_owned(), since));
+    assert_eq!(mount(&sim).unwrap().1, "lockstep");
     assert!(!cib(&sim).contains(r#"type="healgate""#));
     for path in [guard::UNIT_FILE, join_unit::UNIT_FILE] {
         assert!(!file(&sim, "node02", path).unwrap().contains("data00"), "{path}");
     }
 
     assert_eq!(status(&sim, &spec).health, Health::Healthy);
-    assert_notice(&sim, &spec, "bricklayer service restart service01");
-    let is_named = || plan(&sim, &spec, None).findings.iter().any(|finding| finding.code == "old-ping-timeout");
-    assert!(is_named());
+}
+
+#[test]
+fn a_daemon_that_controls_a_mount_from_before_the_switch_stays_until_the_service_is_restarted() {
+    let spec = spec_with(&[]);
+    let sim = deploy(&spec);
+    for node in sim.world().nodes.values_mut() {
+        node.put(lockstep::SCRIPT_FILE, "the daemon of an earlier release", "755");
+        let stored = serde_json::to_string(&node.lockstep).unwrap();
+        node.lockstep = serde_json::from_str(&stored.replace(r#""inherited":false"#, r#""inherited":true"#)).unwrap();
+    }
+    sim.world().advance(5000);
+    assert_blocked(&harness::run(&sim, &spec, None).unwrap().left, "before it moved to lockstep");
+    assert_eq!(file(&sim, "node02", lockstep::SCRIPT_FILE).unwrap(), "the daemon of an earlier release");
     fulfil(&sim, &spec, Some(Request::Restart(node("service01"))));
     sim.world().advance(5000);
-    assert!(!status(&sim, &spec).notices.iter().any(|notice| notice.contains("lockstep")));
-    assert!(!is_named());
+    fulfil(&sim, &spec, None);
 }
 
 fn enable_maintenance_mode(sim: &Simulated) {
@@ -104,7 +121,7 @@ fn the_default_plans_nothing_until_the_cluster_can_switch() {
         cause(&sim, &spec);
         let steps = describe(&plan(&sim, &spec, None));
         assert!(!steps.contains("lockstep daemon") && !steps.contains("/set"), "{steps}");
-        assert_degraded(&sim, &spec, &format!("`bricklayer apply` turns that on once {condition}"));
+        assert_degraded(&sim, &spec, &format!("`bricklayer apply --allow disruptive` turns that on once {condition}"));
     }
 }
 
@@ -112,7 +129,7 @@ fn the_default_plans_nothing_until_the_cluster_can_switch() {
 fn the_switch_waits_for_a_disruptive_change_of_the_same_run() {
     let (_, sim) = before_switch();
     let (spec, before) = (spec_with(&[AFTER_HEAL, ("192.168.7.99", "192.168.7.98")]), behaviour(&sim));
-    assert_blocked(&harness::run_allowed(&sim, &spec, None, &Allow::default()).unwrap().left, "it is disruptive");
+    assert_blocked(&harness::run_allowed(&sim, &spec, None, &Allow::default()).unwrap().left, "disruptive");
     assert_eq!(behaviour(&sim), before);
     apply_approved(&sim, &spec, &Allow::all());
     assert_eq!(mount(&sim).unwrap().1, "lockstep");
@@ -124,7 +141,7 @@ fn a_cluster_that_is_off_starts_first_and_then_switches() {
     for name in NODES {
         sim.by_hand(&node(name), "systemctl", &["stop", "pacemaker", "corosync"]);
     }
-    let report = harness::run_allowed(&sim, &spec, None, &Allow::default()).unwrap();
+    let report = harness::run(&sim, &spec, None).unwrap();
     assert_eq!(
         (report.verdict, &*mount(&sim).unwrap().1),
         (Verdict::UpToDate, "lockstep"),
@@ -151,7 +168,7 @@ fn a_volume_that_was_in_use_before_its_service_switches_only_if_that_is_allowed(
     let allowed = simulate(sim.world().clone());
     apply_approved(&allowed, &spec, &Allow([Risk::Disruptive].into()));
     assert_eq!(mount(&allowed).unwrap().1, "lockstep");
-    apply_approved(&sim, &spec_with(&[open, ON]), &Allow::default());
+    apply_approved(&sim, &spec_with(&[open, ON]), &Allow::all());
     assert_eq!(plan(&sim, &spec, None).steps.len(), 1, "without the key, only the spec in the CIB changes");
     fulfil(&sim, &spec, None);
     assert_eq!(mount(&sim).unwrap().1, "lockstep");

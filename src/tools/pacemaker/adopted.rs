@@ -48,7 +48,7 @@ fn existing<'a>(live: &'a Element, id: &str) -> Option<&'a Element> {
 }
 
 /// The resource with this agent and these parameters. Its other parameters and settings stay.
-pub(super) fn with_agent(mut resource: Element, agent: &Agent, parameters: &BTreeMap<String, String>) -> Element {
+fn with_agent(mut resource: Element, agent: &Agent, parameters: &BTreeMap<String, String>) -> Element {
     let agent = match agent {
         Agent::Ocf(provider, name) => [("class", "ocf"), ("provider", provider), ("type", name)].to_vec(),
         // Another spelling of the same unit would restart it.

@@ -39,8 +39,8 @@ pub use hold::{Hold, HoldReason};
 pub use meta::with_meta;
 pub use push::{ActionKind, DryRun, PredictedAction, dry_run, push};
 pub use render::{
-    PROPERTIES, candidate, gate_id, link_attribute, location_id, with_measured_times, with_monitors, with_other_agent,
-    with_own_property, with_request, without_service,
+    PROPERTIES, candidate, gate_id, link_attribute, location_id, with_measured_times, with_monitors, with_own_property,
+    with_request, without_service,
 };
 
 use std::time::Duration;

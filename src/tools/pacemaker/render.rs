@@ -358,20 +358,6 @@ fn with_hold(mut member: Element, group: Option<&Element>) -> Element {
     member
 }
 
-/// The `current` resource with another agent and its parameters, exactly as [`candidate`] would write them.
-#[must_use]
-pub fn with_other_agent(
-    current: &Element,
-    is_adopted: bool,
-    (agent, parameters): (Agent, BTreeMap<String, String>),
-) -> Element {
-    if is_adopted {
-        return adopted::with_agent(current.clone(), &agent, &parameters);
-    }
-    let bare = Primitive { id: current.id().to_owned(), agent, parameters, meta: BTreeMap::new(), operations: vec![] };
-    primitive(&bare).with_children(current.children.iter().filter(|it| it.name != "instance_attributes").cloned())
-}
-
 pub(super) fn primitive(primitive: &Primitive) -> Element {
     let Primitive { id, agent, parameters, meta, operations } = primitive;
     let element = Element::new("primitive").with("id", id);

@@ -21,7 +21,7 @@ paused() {
 prepare() {
   restarted=false
   if [ -e "$volatile/state" ]; then restarted=true; else store "$stored/identity" 'a@a1 7.7'; fi
-  own_addresses=192.0.2.1 peer_addresses=192.0.2.2 inherited_ports='' unclean=false stuck=false
+  own_addresses=192.0.2.1 peer_addresses=192.0.2.2 unclean=false stuck=false
   peer=member peer_run=b1.2 stored_peer_run=b1.2 peer_replica=b@b1 peer_epoch=7 peer_step=start link=ok peer_link=ok
   rm -f -- "$volatile/uninspected"
   record 7 both

@@ -3,7 +3,7 @@
 use super::run;
 use crate::scripts::sandbox::Sandbox;
 
-const CALM: &str = r#"action=wait brick=up has_room=true inherited=false has_guest=false started=5 gate=true
+const CALM: &str = r#"action=wait brick=up has_room=true has_guest=false started=5 gate=true
     report=r published_report=r open=1 published_gate=1 run=a client=mounted permanent_for=a.mounted
     has_failed_start=false now_ms=9000 probed_at=8000 peer=member mode=together checkpoints=true link=ok peer_link=ok
     peer_brick=up firewall=rules has_volfile=true

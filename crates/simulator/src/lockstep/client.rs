@@ -61,16 +61,10 @@ impl LockstepState {
         Client { mount_point: mount_point.to_owned(), inherited: false, count: self.count(), connections }
     }
 
-    /// Takes control of a client that another resource agent has mounted at the service's mount point.
-    pub(super) fn inherit_client(&mut self, world: &World) {
-        if self.volatile.client.is_some() {
-            return;
-        }
-        let (node, mount_point) = (&world.nodes[&self.setup.node], &self.setup.mount_point);
-        let volume = node.mounts.get(mount_point).and_then(|mount| node.volume(mount.source.split_once(":/")?.1));
-        let volume = volume.filter(|volume| volume.name == self.setup.volume);
-        let client = volume.map(|volume| self.connected_client(world, volume, mount_point));
-        self.volatile.client = client.map(|client| Client { inherited: true, ..client });
+    /// Whether another resource agent has mounted the volume at the service's mount point.
+    pub(super) fn has_plain_client(&self, world: &World) -> bool {
+        let mount = world.nodes[&self.setup.node].mounts.get(&self.setup.mount_point);
+        self.volatile.client.is_none() && mount.is_some_and(|it| it.fstype == "fuse.glusterfs")
     }
 
     /// Updates the client to the current time. It runs without the daemon, too.

@@ -40,7 +40,9 @@ fn run_round(world: &mut World, state: &mut LockstepState) -> bool {
     if !state.runs_daemon(&world.nodes[&state.setup.node]) {
         return false;
     }
-    state.inherit_client(world);
+    if state.record.epoch == 0 && state.has_plain_client(world) {
+        return false;
+    }
     let Some(seen) = state.observe(world) else { return false };
     let facts = &seen.facts;
     let decision = rules::decide(facts);

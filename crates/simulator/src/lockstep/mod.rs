@@ -16,7 +16,7 @@ pub(crate) mod commands;
 pub(crate) mod daemon;
 mod facts;
 mod failed_start;
-pub(crate) mod hand_over;
+pub(crate) mod other_clients;
 pub(crate) mod progress;
 mod report;
 mod rules;

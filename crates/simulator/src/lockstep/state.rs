@@ -168,7 +168,7 @@ impl Setup {
 #[serde(rename_all = "camelCase")]
 pub struct Client {
     pub mount_point: String,
-    /// Whether another resource agent has mounted the volume.
+    /// Whether another resource agent has mounted the volume. Only clusters of release 0.3.0 have such a client.
     pub inherited: bool,
     /// The `quorum-count` that the client has read from its volfile.
     pub(super) count: usize,

@@ -2,12 +2,13 @@
 
 use crate::desired::{Brick, Volume, conditions, lockstep as desired, packages};
 use crate::features::lockstep::program::{self, DaemonUnit, SCRIPT_FILE};
-use crate::features::lockstep::state::MountAgent;
+use crate::features::lockstep::state::{MountAgent, ReplicaRecord};
 use crate::model::{
-    Command, Condition, Difference, NodeName, Observed, Place, Sentence, Step, Subject, SubjectKind, SubjectState,
-    Verb, VolumeName,
+    Blocked, Cause, Command, Condition, Difference, Next, NodeName, Observed, Place, Sentence, Step, Subject,
+    SubjectKind, SubjectState, Verb, VolumeName, Work,
 };
 use crate::observed::gluster::GlusterState;
+use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{PlanContext, systemd_units};
 use crate::plan::files;
 use crate::plan::planner::Assessment;
@@ -57,6 +58,20 @@ pub(super) fn assess(
         cx.prefetch(&own.node, &program::vitals(name.as_str()));
         let is_written = daemon.write_unit(gluster, found);
         daemon.run(is_written, &start_conditions, found);
+    }
+}
+
+/// Only the installed daemon can control a mount from before the switch to lockstep, so it stays for as long as that.
+pub(super) fn keep_for_old_mount(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume, found: &mut Assessment) {
+    let seen = PacemakerState::observed(cx);
+    let record = seen.known().map(|pacemaker| ReplicaRecord::of(pacemaker, name, volume));
+    let has_old_mount = record.is_some_and(|it| it.reports.values().flatten().any(|it| it.has_inherited_client));
+    let Some(service) = desired::service(cx.spec, name).filter(|_| has_old_mount) else { return };
+    let because = format!("service {service} mounted volume {name} before it moved to lockstep");
+    let hint = format!("run {} first, which interrupts it once", cx.suggest(Next::Restart(service)));
+    let scripts: Vec<Condition> = desired::nodes(volume).map(|it| conditions::file_written(SCRIPT_FILE, it)).collect();
+    for step in found.steps.iter_mut().filter(|step| step.provides.iter().any(|it| scripts.contains(it))) {
+        step.work = Work::Blocked(Blocked::new(Cause::Refused, because.clone(), hint.clone()));
     }
 }
 

@@ -4,7 +4,6 @@
 //! adds the conditions that order their steps.
 
 mod daemon;
-mod hand_over;
 mod options;
 mod record;
 mod removal;
@@ -17,7 +16,6 @@ use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::plan::planner::Assessment;
 
-pub(crate) use hand_over::keeps_plain_agent;
 pub(crate) use record::wait_for_record;
 
 pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
@@ -36,10 +34,11 @@ pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     for (name, volume) in desired::volumes(cx.spec) {
         options::order(&gluster, name, volume, found);
         daemon::assess(cx, &gluster, name, volume, found);
+        daemon::keep_for_old_mount(cx, name, volume, found);
     }
     switch::hold_together(cx, found);
     for (name, volume) in desired::volumes(cx.spec).filter(|_| cx.intent.request.is_none()) {
-        hand_over::assess(cx, name, volume, found);
+        switch::stop_service(cx, name, volume, found);
     }
 }
 

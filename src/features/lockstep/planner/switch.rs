@@ -2,23 +2,22 @@
 //!
 //! The options, the daemon and the mount resource work only together. With the options alone, the service would fail
 //! when either node does. So the first of these steps runs only when nothing is known to block the last one.
+//! The service is stopped for all of them, because the daemons can control only a client that their agent has started.
 
 use std::collections::BTreeSet;
 
 use super::daemon;
 use super::options::changes_options;
-use crate::desired::{conditions, lockstep as desired};
+use crate::desired::{Volume, conditions, lockstep as desired, subjects};
 use crate::features::lockstep::choice::unsupported_node;
-use crate::features::lockstep::program::switch::interrupted_hand_overs;
-use crate::features::lockstep::state::{awaits_switch, has_options};
+use crate::features::lockstep::state::{MountAgent, ReplicaRecord, awaits_switch, has_options};
 use crate::model::{
-    Blocked, Cause, Condition, Hazard, Next, Risk, Sentence, ServiceName, Step, SubjectKind, Verb, VolumeName, Work,
+    Blocked, Cause, Condition, Hazard, Risk, Sentence, Step, SubjectKind, SubjectState, Verb, VolumeName, Work,
 };
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::PacemakerState;
-use crate::plan::planner::Assessment;
-use crate::tools::pacemaker::{self, Cib};
+use crate::plan::planner::{Assessment, POLL};
 
 fn changes_cib(step: &Step) -> bool {
     step.subject.kind == SubjectKind::Cib && matches!(step.verb, Verb::Configure | Verb::FirstConfigure)
@@ -40,7 +39,7 @@ pub(super) fn hold_together(cx: &PlanContext<'_>, found: &mut Assessment) {
     if volumes.is_empty() {
         return;
     }
-    let (required, obstacle) = (shared_conditions(cx, &volumes, found), obstacle(cx, &volumes, found));
+    let (required, obstacle) = (shared_conditions(cx, &volumes, found), obstacle(found));
     let transactions = found.steps.iter().filter(|step| changes_cib(step));
     let risks: Vec<(Risk, Vec<Sentence>)> = transactions
         .filter_map(|step| match &step.work {
@@ -83,29 +82,33 @@ fn shared_conditions(cx: &PlanContext<'_>, volumes: &[&VolumeName], found: &Asse
 }
 
 /// Why Pacemaker would not take over the new mount resource now.
-fn obstacle(cx: &PlanContext<'_>, volumes: &[&VolumeName], found: &Assessment) -> Option<Blocked> {
-    let seen = PacemakerState::observed(cx);
-    let cib = &seen.known()?.cib;
-    let mut services = volumes.iter().filter_map(|name| desired::service(cx.spec, name));
-    if let Some(blocked) = services.find_map(|name| frozen(cx, cib, name)) {
-        return Some(blocked);
-    }
+fn obstacle(found: &Assessment) -> Option<Blocked> {
     found.steps.iter().filter(|step| changes_cib(step)).find_map(|step| match &step.work {
         Work::Blocked(blocked) => Some(blocked.clone()),
         Work::Run(_) | Work::Wait(_) => None,
     })
 }
 
-/// Why the mount of a service cannot be handed over: a user has frozen the service, or the hand-over could not.
-pub(super) fn frozen(cx: &PlanContext<'_>, cib: &Cib, service: &ServiceName) -> Option<Blocked> {
-    let group = cib.top_level(service.as_str())?;
-    let (because, hint) = if cib.is_frozen(service.as_str()) && interrupted_hand_overs(group).next().is_none() {
-        let because = format!("service {service} is frozen, so Pacemaker must not change its mount");
-        (because, format!("run {} first", cx.suggest(Next::Unfreeze(service))))
-    } else {
-        let id = group.each("primitive").find(|member| pacemaker::meta(member, "maintenance").is_some())?.id();
-        let because = format!("resource {id} has its own `maintenance`, so Pacemaker would restart service {service}");
-        (because, format!("run `crm_resource --resource {id} --meta --delete-parameter maintenance` on a node"))
+/// Keeps the service stopped from the first step of a switch until the transaction has replaced the agent of its mount.
+pub(super) fn stop_service(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume, found: &mut Assessment) {
+    let seen = PacemakerState::observed(cx);
+    let Some(pacemaker) = seen.known().filter(|it| MountAgent::in_cib(&it.cib, name) == MountAgent::Plain) else {
+        return;
     };
-    Some(Blocked { cause: Cause::Refused, because, hint: Some(hint) })
+    let (subject, configured) = (subjects::volume(name), conditions::pacemaker_configured(cx.spec));
+    let recorded = subject.is(SubjectState::Begun);
+    let running: Vec<Condition> = desired::nodes(volume).map(|node| daemon::running(name, node)).collect();
+    if ReplicaRecord::of(pacemaker, name, volume).has_begun() {
+        found.met(recorded.clone());
+    } else {
+        let summary = format!("the lockstep daemons to take over volume {name}");
+        let wait = Step::wait(&subject, Verb::Begin, summary, POLL).polling(pacemaker.cib_query());
+        found.add_step(running.iter().cloned().fold(wait.provides(recorded.clone()), Step::requires));
+    }
+    let results = [&running[..], &[desired::options_set(name), recorded.clone(), configured.clone()]].concat();
+    for step in found.steps.iter_mut().filter(|step| step.provides.iter().any(|it| results.contains(it))) {
+        step.hazards.push(Hazard::Clients(name.clone()));
+        // The transaction removes the agent of the heal gate. The daemons must have taken its place.
+        step.requires.extend(step.provides.contains(&configured).then(|| recorded.clone()));
+    }
 }

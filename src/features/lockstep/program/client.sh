@@ -15,6 +15,14 @@ find_clients() {
   if $in_group && [ -s "$volatile/mount-point" ]; then read -r mount_point <"$volatile/mount-point"; fi
 }
 
+# has_plain_client: whether the plain Filesystem agent has mounted the volume. A client that has crashed does not count.
+has_plain_client() {
+  find_clients
+  ! $in_group && is_mounted || return
+  timeout 5 ls -- "$mount_point" >/dev/null 2>&1
+  [ $? != 2 ]
+}
+
 # print_client_graph: prints the volume's volfile with the count. Only options may change in it: after a change of the
 # graph itself, the kernel has two caches for each open file, and one of them goes stale.
 #
@@ -38,7 +46,7 @@ print_client_graph() {
 # update_volfile: SIGHUP makes a client fetch its volfile again. The root disk has only a link, because it may be full.
 update_volfile() {
   print_client_graph >"$volatile/client.new" && mv -f -- "$volatile/client.new" "$volatile/client.vol" &&
-    { [ -L "$client_volfile" ] || ln -sf -- "$volatile/client.vol" "$client_volfile"; } && share_volfile || return
+    { [ -L "$client_volfile" ] || ln -sf -- "$volatile/client.vol" "$client_volfile"; } || return
   for pid in $clients; do kill -s HUP "$pid" || return; done
 }
 

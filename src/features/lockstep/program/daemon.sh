@@ -34,7 +34,6 @@ check_rarely() {
   read_addresses
   watch_clock
   has_firewall || firewall=
-  if $inherited; then share_volfile; fi
   if is_disk_stalled; then return; fi
   # On a disk with room, the ballast has nothing to free.
   if ! $calm || [ "$now_ms" -ge "$disk_check_at" ]; then
@@ -94,13 +93,13 @@ round() {
   beat
   check_rarely
   note_suspicion
-  inherit_client || return
+  # The first record must not begin under a client that this daemon cannot pause.
+  if [ "$holder" = none ] && has_plain_client; then return; fi
   keep_alive
   gather_facts
   keep_alive
   if [ -z "$replica" ]; then return; fi
   keep_firewall
-  keep_own_glusterd
   keep_volfile || has_volfile=false
   end_stranded_client
   end_stranded_requests
@@ -132,7 +131,7 @@ run_protocol() {
   me=$1 own_host=$2 peer_name=$3 peer_host=$4 first=$5 mount_point=$(readlink -m -- "$6")
   unit_mount_point=$mount_point
   own_addresses='' peer_addresses='' started='' controller='' firewall='' client=none asks=false last_action=''
-  next_check=0 quick_until=0 woken=false inherited=false permanent_for='' next_beat=0 asking_since=0 trim_at=0
+  next_check=0 quick_until=0 woken=false permanent_for='' next_beat=0 asking_since=0 trim_at=0
   probed_at=0 probed_for='' announce_at=0 rewound=false has_lost_disk=false was_member=false old_fencing=''
   proposal=- peer_proposal=- confirmation=- syncer='' syncing_for=- propose_at=0 behind=false peer_behind=false
   brick_pids='' calm=false doubts_ports=false checkpoints=false indexed=false was_failing=false
@@ -188,7 +187,6 @@ remove() {
   done
   remove_clean_markers || return
   stop_watcher
-  forget_inherited
   nft delete table inet "$group" 2>/dev/null
   rm -rf -- "$stored" "$volatile" "$client_volfile" "/etc/systemd/system/$group.service"
 }

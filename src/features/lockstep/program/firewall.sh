@@ -3,10 +3,9 @@
 
 # client_sockets FILTER OPTION...: runs ss on those sockets of the client that match the filter.
 client_sockets() {
-  filter=$1 own="cgroup $cgroups/$group"
+  filter=$1
   shift
-  for port in $inherited_ports; do own="$own or sport = $port"; done
-  ss -Htn "$@" "( $own ) and $filter"
+  ss -Htn "$@" "( cgroup $cgroups/$group ) and $filter"
 }
 
 # close_connections ADDRESSES: fails the client's pending requests to the bricks at these addresses.
@@ -14,12 +13,8 @@ close_connections() {
   for address in $1; do client_sockets "dst [$address]" -K state all >/dev/null; done
 }
 
-# print_client_rules PORT RULE VERDICT: prints the rule for each kind of socket of the client. PORT is the name of the
-# client's own port in these packets.
-print_client_rules() {
-  echo "$2 socket cgroupv2 level 1 \"${cgroups#/sys/fs/cgroup}/$group\" $3"
-  for port in $inherited_ports; do echo "$2 tcp $1 $port $3"; done
-}
+# print_client_rule RULE VERDICT: prints the rule for the sockets of the client.
+print_client_rule() { echo "$1 socket cgroupv2 level 1 \"${cgroups#/sys/fs/cgroup}/$group\" $2"; }
 
 # match DIRECTION ADDRESS: prints the nftables expression for an address.
 match() {
@@ -32,7 +27,7 @@ match() {
 print_detour() {
   echo 'set tried { type inet_service; flags dynamic; }'
   echo 'chain detour { type nat hook output priority -100;'
-  print_client_rules sport 'tcp flags syn tcp dport != { 53, 24007 } tcp dport != @tried' \
+  print_client_rule 'tcp flags syn tcp dport != { 53, 24007 } tcp dport != @tried' \
     'add @tried { tcp dport } dnat to :24007'
   echo '}'
 }
@@ -51,7 +46,7 @@ print_firewall() {
   echo 'chain input { type filter hook input priority -10;'
   if [ "$reach" != current ]; then
     for address in $spare_addresses; do
-      print_client_rules dport "tcp flags & (fin | rst) != 0 tcp sport != 24007 $(match saddr "$address")" drop
+      print_client_rule "tcp flags & (fin | rst) != 0 tcp sport != 24007 $(match saddr "$address")" drop
     done
   fi
   echo '}'
@@ -61,7 +56,7 @@ print_firewall() {
     for address in 127.0.0.1 ::1; do echo "$(match daddr "$address") tcp dport 24007 accept"; done
     verdict='reject with tcp reset'
     if [ "$reach" = held ]; then verdict=drop; fi
-    print_client_rules sport 'tcp dport != 53' "$verdict"
+    print_client_rule 'tcp dport != 53' "$verdict"
   fi
   printf '}\n}\n'
 }

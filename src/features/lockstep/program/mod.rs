@@ -31,7 +31,6 @@ pub const SCRIPT: &str = concat!(
     include_str!("pace.sh"),
     include_str!("client.sh"),
     include_str!("firewall.sh"),
-    include_str!("inherit.sh"),
     include_str!("pause.sh"),
     "runtime=",
     runtime::version_folder!(),
@@ -62,8 +61,7 @@ pub(crate) const AGENT: OwnFile = OwnFile::program(AGENT_FILE, AGENT_SCRIPT);
 pub(crate) const DAEMON: OwnFile = OwnFile::program(SCRIPT_FILE, SCRIPT);
 pub(crate) const INSTALLATION: Installation = Installation {
     purpose: "the daemon and the resource agent of a volume in [lockstep](lockstep.md). The daemon also keeps an \
-              nftables table, a control group and a volfile for the service's client, and can add the routing table \
-              24007 for a client that it has taken over.",
+              nftables table, a control group and a volfile for the service's client.",
     files: &[DAEMON, AGENT],
     units: &["bricklayer-lockstep-*", "bricklayer-clock-*"],
     state: &["/var/lib/bricklayer/lockstep", "/run/bricklayer-lockstep-*.version"],

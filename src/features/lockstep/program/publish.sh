@@ -5,7 +5,8 @@
 publish() {
   if [ -z "$started" ] || [ -z "$replica" ]; then return; fi
   report=$run,$noted_run,$epoch,$holder,$since,$brick,$step,$sealed,$unclean,$asks,$detached
-  report=$report,$inherited,$doubts,$rejects,$behind,$indexed
+  # The twelfth field is unused.
+  report=$report,false,$doubts,$rejects,$behind,$indexed
   open=0
   if $gate; then open=1; fi
   if [ "$report" != "$published_report" ]; then set_attribute "lockstep-$volume" "$report"; fi

@@ -3,7 +3,6 @@
 #
 #   mount PATH       the volume is also mounted there
 #   client ADDRESS   another machine is connected to a brick of this node
-#   disconnected     the service's client lacks a brick, so its next write would fail
 set -u
 volume=$1 mount_point=$(readlink -m -- "$2")
 shift 2
@@ -18,9 +17,3 @@ for file in /var/run/gluster/vols/"$volume"/*.pid; do
     function address(end) { gsub(/^\[(::ffff:)?|\]?:[0-9]+$/, "", end); return end }
     index($0, pid) && address($4) != address($3) && !index(known, " " address($4) " ") { print "client " address($4) }'
 done
-
-if grep -qF " $mount_point fuse.glusterfs " /proc/mounts; then
-  # shellcheck disable=SC2016 # the inner shell expands it
-  states=$(timeout 5 sh -c 'cat -- "$1"*/private' sh "$mount_point/.meta/graphs/active/$volume-client-") &&
-    ! printf '%s\n' "$states" | grep -qx 'connected = 0' || echo disconnected
-fi

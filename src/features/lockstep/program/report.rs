@@ -31,7 +31,7 @@ pub struct DaemonReport {
     pub brick: String,
     /// Whether its replica may differ in writes that were never acknowledged.
     pub is_unclean: bool,
-    /// Whether the service on this node has mounted the volume before it moved to lockstep.
+    /// Whether the daemon of release 0.3.0 controls a client that has mounted the volume before it moved to lockstep.
     pub has_inherited_client: bool,
     /// Whether Pacemaker shows the other node as down, but has neither fenced it nor seen it shut down.
     pub doubts_peer_is_off: bool,

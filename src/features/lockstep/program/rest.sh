@@ -38,7 +38,7 @@ wake() {
 
 # is_calm: whether only a change of the facts can give the daemon something to do.
 is_calm() {
-  [ "$action-$brick" = wait-up ] && $has_room && ! $inherited && ! $has_guest && [ -n "$firewall" ] && $has_volfile &&
+  [ "$action-$brick" = wait-up ] && $has_room && ! $has_guest && [ -n "$firewall" ] && $has_volfile &&
     is_published && has_no_pending_work || return
   case $client-$peer-$mode in
     mounting-* | waiting-*) return 1 ;;

@@ -10,7 +10,6 @@ locate() {
   # glusterd serves this file to a client that mounts with `transport=unix`.
   client_volfile=/var/lib/glusterd/vols/$volume/trusted-$volume.unix-fuse.vol
   # If this file exists, glusterd serves it to all other clients.
-  shared_volfile=/var/lib/glusterd/vols/$volume/$volume.vol
   # The resource agent starts the service's client in this control group.
   group=bricklayer-lockstep-$volume
   cgroups=/sys/fs/cgroup

@@ -1,4 +1,4 @@
-//! Tests that a running service moves to lockstep under load and without a restart, and can leave it again.
+//! Tests that a running service moves to lockstep under load with one allowed restart, and can leave it again.
 
 use std::thread::sleep;
 use std::time::Duration;
@@ -7,36 +7,34 @@ use super::cluster::{Cluster, WITHOUT_LOCKSTEP};
 use super::faults::Fault;
 use super::sessions::survive;
 use crate::lab::harness::{Lab, Release};
-use crate::lab::timing::failover::{NODES, SERVICE, VIP};
-
-/// Closes the client's connection to the local glusterd, as a restart does. Succeeds once the client has not come back,
-/// because it asks only the other node for its volfile.
-const TURN_TO_PEER: &str = "\
-local='src 127.0.0.1 and dport = 24007'
-ss -HtK \"$local\" >/dev/null; sleep 4
-! ss -Htnp state established \"$local\" | grep \"pid=$(pgrep -f '^/usr/sbin/glusterfs .* /gldata00$'),\"";
+use crate::lab::timing::failover::{NODES, VIP};
 
 fn plain(lab: &Lab) -> String {
     lab.spec_from(Cluster::SPEC, &[WITHOUT_LOCKSTEP])
 }
 
-/// Moves the service of a new cluster to lockstep, and causes `faults` while it still uses the old mount.
+/// Moves the service of a new cluster to lockstep, and then causes `faults`.
 fn move_to_lockstep(release: Release, faults: fn(&Cluster, &str, &str)) -> Cluster {
     let lab = Lab::up_with(release, &NODES);
     lab.apply(&plain(&lab)).exits(0);
     let cluster = Cluster { spec: lab.spec_from(Cluster::SPEC, &[]), lab };
     let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
-    lab.wait_until(active, TURN_TO_PEER);
 
     lab.sh(standby, "mount -t glusterfs localhost:/data00 /mnt");
     lab.bricklayer(&["status", "-v", &cluster.spec]).prints(&format!("{standby} also mounts it on /mnt"));
     lab.sh(standby, "umount /mnt");
 
     let client = cluster.start_client();
-    assert_eq!(lab.plan(&cluster.spec).risky(), [""; 0]);
-    lab.apply(&cluster.spec).exits(0);
+    lab.apply(&cluster.spec).exits(3).prints("it is a new default");
+    client.stop().assert_undisturbed();
+
+    let client = cluster.start_client();
+    lab.bricklayer(&["apply", "--yes", "--allow", "disruptive", &cluster.spec]).exits(0);
     assert!(lab.succeeds(active, "grep -q '^1 3 both ' /var/lib/bricklayer/lockstep/data00/record"));
-    lab.bricklayer(&["status", &cluster.spec]).exits(0).prints(&format!("service restart {SERVICE}"));
+    lab.bricklayer(&["status", &cluster.spec]).exits(0);
+    client.stop().assert_no_rows_lost(lab, VIP);
+
+    let (client, (active, standby)) = (cluster.start_client(), cluster.active_and_standby());
     faults(&cluster, active, standby);
     let log = client.stop();
     log.assert_no_rows_lost(lab, VIP);
@@ -44,7 +42,7 @@ fn move_to_lockstep(release: Release, faults: fn(&Cluster, &str, &str)) -> Clust
     cluster
 }
 
-/// Continues with a failover from the old mount, leaves lockstep, and enters it again.
+/// Continues with a failover, leaves lockstep, and enters it again.
 pub fn move_to_lockstep_and_back(release: Release) {
     let cluster = move_to_lockstep(release, |cluster, active, standby| {
         survive(cluster, Fault::BrickDies, (standby, active));
@@ -67,7 +65,7 @@ pub fn move_to_lockstep_and_back(release: Release) {
         assert!(!lab.sh(node, left).contains("lockstep"));
     }
     lab.assert_all_resources_run();
-    lab.apply(&lab.spec_from(Cluster::SPEC, &[])).exits(0);
+    lab.bricklayer(&["apply", "--yes", "--allow", "disruptive", &lab.spec_from(Cluster::SPEC, &[])]).exits(0);
     cluster.wait_until_resynced();
     client.stop().assert_no_rows_lost(lab, VIP);
 }
@@ -75,6 +73,6 @@ pub fn move_to_lockstep_and_back(release: Release) {
 /// This is the only test of the gate on Debian 13.
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_running_service_on_debian_13_moves_to_lockstep_without_a_restart() {
+fn a_running_service_on_debian_13_moves_to_lockstep_when_that_is_allowed() {
     move_to_lockstep(Release::Trixie, |cluster, active, standby| survive(cluster, Fault::BrickDies, (standby, active)));
 }
