@@ -136,6 +136,7 @@ fn mount(state: &mut State, node: Side) {
         SIDES.map(|brick| if state.can_connect(node, brick) { Connection::Open } else { Connection::Closed });
     if mounted.is_connected() {
         *state = mounted;
+        state.mount_image(node);
     } else {
         state.client.phase = Phase::Waiting;
     }

@@ -197,7 +197,7 @@ fn perform(state: &mut State, side: Side, operation: Operation, decision: Decisi
         Operation::ReachClosing => node.step = Resync::Closing,
         Operation::ReachHealing => node.step = Resync::Healing,
         Operation::ReachHealed => (node.step, node.copying_from) = (Resync::Healed, None),
-        Operation::ReachSynced => node.step = Resync::Synced,
+        Operation::ReachSynced => (node.step, node.unmountable) = (Resync::Synced, false),
         _ => return control_client(state, side, operation),
     }
     true
@@ -212,6 +212,12 @@ fn clear_dirty(state: &mut State, side: Side) -> bool {
 }
 
 fn clear_blame(state: &mut State, side: Side) -> bool {
+    if state[side].unmountable && state[side].step == Resync::Start {
+        if !state.reaches(side, side.other()) {
+            return false;
+        }
+        state[side.other()].replica.blames_data = true;
+    }
     if state[side].replica.blames_data && !hand_over(state, side) {
         return false;
     }
@@ -250,6 +256,9 @@ fn trim(state: &mut State, side: Side) {
 }
 
 fn write_record(state: &mut State, side: Side, epoch: u8, holder: Holder) {
+    if holder != state[side].record.holder {
+        state.note_new_holder(side);
+    }
     let node = &mut state[side];
     node.record = Record { epoch, holder };
     node.sealed = false;
@@ -286,7 +295,10 @@ fn control_client(state: &mut State, side: Side, operation: Operation) -> bool {
             (node.count_one, node.firewall, node.mode) = (false, Firewall::Open, Mode::Together);
         }
         Operation::ResetUnlessAlone => (state[side].count_one, state[side].firewall) = (true, Firewall::Rejects),
-        Operation::Permit => state.client.phase = Phase::Mounting,
+        Operation::Permit => {
+            state.begin_trial(side);
+            state.client.phase = Phase::Mounting;
+        }
         Operation::Disconnect => state.client.close(side.other()),
         _ => {}
     }

@@ -4,6 +4,7 @@ use std::fmt::Debug;
 
 use crate::client::Link;
 use crate::state::{Brick, Firewall, Holder, Lock, Mode, Phase, Report, Resync, Side, State, View, lower_epochs};
+use crate::trial::Writes;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Names {
@@ -34,6 +35,7 @@ pub struct Facts {
     blamed: bool,
     checkpoint: Checkpoint,
     steady: bool,
+    unmountable: bool,
     ignored: bool,
     view: View,
     greeted: bool,
@@ -68,6 +70,7 @@ impl Facts {
                 Some(_) => Checkpoint::Common,
             },
             steady: state.keeper(side).is_none_or(|keeper| keeper.steady),
+            unmountable: node.unmountable,
             ignored: state[side.other()].daemon_hangs,
             view: if node.view == View::Unseen { View::Unknown } else { node.view },
             greeted: node.greeted && node.view == View::Member,
@@ -84,16 +87,16 @@ impl Facts {
             Holder::Only(_) => "peer",
         };
         let twins = |prefix: &str, report: &Report| {
-            let Report { record, brick, step, sealed, unclean, indexed, detached, restored, .. } = report;
+            let Report { record, brick, step, sealed, unclean, indexed, untouched, detached, restored, .. } = report;
             format!(
                 "{prefix}epoch={} {prefix}current={} {prefix}brick={brick:?} {prefix}step={step:?} \
                  {prefix}sealed={sealed} {prefix}unclean={unclean} {prefix}detached={detached} \
-                 {prefix}restored={restored} {prefix}indexed={indexed}",
+                 {prefix}restored={restored} {prefix}indexed={indexed} {prefix}untouched={untouched}",
                 record.epoch,
                 current(report)
             )
         };
-        let others: [(&str, &dyn Debug); 19] = [
+        let others: [(&str, &dyn Debug); 20] = [
             ("first", &(self.side == Side::A)),
             ("trusted", &self.trusted),
             ("blames", &self.blames),
@@ -107,6 +110,7 @@ impl Facts {
             ("blamed", &self.blamed),
             ("checkpoint", &self.checkpoint),
             ("steady", &self.steady),
+            ("unmountable", &self.unmountable),
             ("ignored", &self.ignored),
             ("cooling", &false),
             ("peer", &self.view),
@@ -133,6 +137,7 @@ pub fn own_report(state: &State, side: Side) -> Report {
         sealed: node.sealed,
         unclean: node.unclean || has_leftovers,
         indexed: node.indexed,
+        untouched: node.writes == Writes::None,
         asks: false,
         restored: node.restored,
         rejects: node.report.restored && node.report_is_of_this_run,

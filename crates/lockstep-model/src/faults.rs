@@ -22,10 +22,10 @@ pub fn cut_power(state: &mut State, side: Side, loses_cache: bool) {
     if state.has(Safeguard::DropCheckpointAtBoot) {
         state.drop_checkpoint(side);
     }
-    let Node { replica, record, restored, indexed, .. } = state[side];
+    let Node { replica, record, restored, indexed, unmountable, .. } = state[side];
     let unclean = state.contents.is_none_or(|contents| !contents.markers[side as usize]);
     state.end_run(side);
-    state[side] = Node { restored, replica, record, unclean, indexed, ..Node::default() };
+    state[side] = Node { restored, replica, record, unclean, indexed, unmountable, ..Node::default() };
     if state.client.node == Some(side) {
         state.client = Client::default();
     }

@@ -22,7 +22,11 @@ pub fn events(next: &mut Successors<'_>, side: Side, decision: Decision) {
         finish_copy(next, side, source);
     } else if let Some(copy) = state[side].unlocked_copy {
         finish_unlocked_copy(next, side, copy);
-    } else if decision.heals == Heals::Files && state[side].replica.blames_data && !state[side.other()].replica.missing
+    } else if decision.heals == Heals::Files
+        && state[side].replica.blames_data
+        && !state[side.other()].replica.missing
+        // The data of an image waits for the pause.
+        && !SIDES.iter().any(|&brick| state[brick].replica.damaged)
     {
         begin_unlocked_copy(next, side);
     } else if decision.heals == Heals::Data && state[side].lock != Lock::Leaked {
@@ -102,6 +106,7 @@ fn finish_copy(next: &mut Successors<'_>, side: Side, source: Side) {
         let stale = from.stale;
         let to = &mut state[source.other()].replica;
         (to.dirty, to.bare_entry, to.stale) = (false, false, stale);
+        state.copy_damage(source);
         state.track(|contents| contents.heal(source.other()));
     });
 }

@@ -8,7 +8,8 @@
 //! # What it checks
 //!
 //! - **Safety.** Every replica that counts as current has every acknowledged write. The client reads no stale data.
-//!   Two replicas that count as current and clean are equal. A lost file is neither read nor copied.
+//!   Two replicas that count as current and clean are equal. A lost file is neither read nor copied, and an image
+//!   that has failed to mount is not copied.
 //! - **Recovery.** Once the faults are repaired, every fair execution ends with a writing service and two current
 //!   replicas, and with a checkpoint. There is no deadlock and no livelock.
 //! - **Failover.** Without any repair, the service writes again if a node can prove that its working brick is current.
@@ -43,6 +44,8 @@
 //!   its node keeps running.
 //! - A disk that refuses writes of the client or the healer, and leaves no mark. The failover scenario has it too.
 //! - A brick that loses the file without a mark while it is down, its inspection, and the refill from the peer.
+//! - An image that does not mount from one replica. A failed mount writes to it, and Pacemaker tries the other node.
+//!   Damage that no mount has met is not copied. A start is one step, because no node promises anything during it.
 //! - A shard of an image, and the fact `indexed`. Its writes and index entries are durable. A power cut can lose the
 //!   counter of a mark, and a write to both bricks then removes the entry. `clear` hands its marks to the source.
 //!
@@ -97,6 +100,7 @@ mod search;
 mod side;
 mod state;
 mod trace;
+mod trial;
 
 pub use contents::Safeguard;
 pub use daemon::Operation;

@@ -33,7 +33,7 @@ impl State {
         self.begin_run(side);
         let node = &mut self[side];
         (node.record, node.sealed, node.unclean, node.restored) = (Record::default(), false, true, false);
-        node.indexed = false;
+        (node.indexed, node.unmountable) = (false, false);
         self.drop_checkpoint(side);
         self.track(|contents| contents.markers[side as usize] = false);
         if let Some(keeper) = self.keeper_mut(side.other()) {
@@ -56,7 +56,9 @@ pub fn events(next: &mut Successors<'_>, side: Side, decision: Decision) {
         membership_events(next, side);
     }
     if state.client.node.is_none() && matches!(state[side].view, View::Member | View::Off) {
-        let event = if decision.gate { Event::ServiceStarts } else { Event::ServiceStartsOnStaleGate };
+        // Pacemaker avoids a node on which the start has failed.
+        let is_eligible = decision.gate && !state[side].unmountable;
+        let event = if is_eligible { Event::ServiceStarts } else { Event::ServiceStartsOnStaleGate };
         next.add(event, side, |state| (state.client.node, state.client.phase) = (Some(side), Phase::Waiting));
     }
     // A service cannot stop while its files hang.

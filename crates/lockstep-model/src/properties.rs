@@ -13,6 +13,8 @@ pub fn broken_promise(state: &State) -> Option<&'static str> {
         Some("a replica that counts as current lacks an acknowledged write")
     } else if lacking.any(|side| state.reads_from(side)) {
         Some("the client can read stale data")
+    } else if state.nodes.iter().all(|node| node.replica.damaged) {
+        Some("an image that does not mount has replaced the good one")
     } else if state.nodes.iter().any(|node| node.lock == Lock::Broken) {
         Some("the client has lost a lock that keeps the healer from overwriting its writes")
     } else if state.contents.is_some_and(|contents| contents.differ)
@@ -52,9 +54,9 @@ pub fn is_writing(state: &State) -> bool {
 pub fn is_healthy(state: &State) -> bool {
     let is_clean = |side| {
         let node = &state[side];
-        let is_healed = Replica { blames_on_disk: false, ..node.replica } == Replica::default();
+        let is_healed = Replica { blames_on_disk: false, damaged: false, ..node.replica } == Replica::default();
         let is_current = node.trusted && node.record.holder == Holder::Both;
-        is_current && is_healed && node.mode == Mode::Together && !own_report(state, side).unclean
+        is_current && is_healed && !node.unmountable && node.mode == Mode::Together && !own_report(state, side).unclean
     };
     let has_checkpoint = state.contents.is_none_or(|contents| contents.keeper.has_usable_checkpoint());
     is_writing(state) && has_checkpoint && !state.client.count_one && SIDES.into_iter().all(is_clean)

@@ -38,6 +38,11 @@ pub enum Scenario {
     Image(u8, &'static [Event]),
     /// Both nodes lose power while the service writes to an image. No full comparison may follow.
     ImagePowerCut,
+    /// The image does not mount from the standby's replica, and the active node loses power. Pacemaker fences it, and
+    /// starts the service on the standby before it is back. The service must return, with two good replicas.
+    Unmountable,
+    /// Like `Faults`, but the image does not mount from one replica. That can be the only current one for good.
+    Damaged(u8),
 }
 
 impl Scenario {
@@ -45,10 +50,12 @@ impl Scenario {
         match self {
             Self::Faults(count)
             | Self::Restless(count)
+            | Self::Damaged(count)
             | Self::Checkpoints(count)
             | Self::Series(count, _)
             | Self::Image(count, _) => count,
             Self::Failover | Self::Session | Self::HungDaemon | Self::PowerCut | Self::ImagePowerCut => 1,
+            Self::Unmountable => 1,
             Self::Reboots | Self::InterruptedComparison => 2,
             Self::Takeover | Self::PendingHeal => 0,
         }
@@ -67,6 +74,11 @@ impl Scenario {
             state[active.other()].daemon_hangs = true;
             state
         };
+        let with_damage = |active: Side, damaged: Side| {
+            let mut state = State::healthy(active);
+            state[damaged].replica.damaged = true;
+            state
+        };
         let with_contents = |comparisons_left| {
             let contents = SIDES.map(|keeper| Some(Contents::new(keeper, self.is_image(), comparisons_left, omitted)));
             SIDES
@@ -82,6 +94,8 @@ impl Scenario {
                     sides.flat_map(|side| [State::healthy, State::takeover, with_pending_heal].map(|f| f(side)));
                 states.chain([State::first_start()]).collect()
             }
+            Self::Unmountable => SIDES.map(|active| with_damage(active, active.other())).into(),
+            Self::Damaged(_) => SIDES.iter().flat_map(|&active| SIDES.map(|it| with_damage(active, it))).collect(),
             Self::Takeover => SIDES.map(State::takeover).into(),
             Self::Faults(_) | Self::Failover | Self::Session => SIDES.map(State::healthy).into(),
             Self::HungDaemon => SIDES.map(with_hung_standby).into(),
@@ -95,12 +109,15 @@ impl Scenario {
     pub(crate) fn allows(self, from: &State, &Transition { event, side, .. }: &Transition) -> bool {
         match (self, event.class()) {
             (Self::Failover | Self::Session | Self::Takeover | Self::HungDaemon, Class::Disturbance) => false,
+            (Self::Unmountable, Class::Disturbance) => false,
+            (Self::Unmountable, Class::Fault) => event == Event::LosesPower && from.client.node == Some(side),
+            (Self::Unmountable, Class::Repair) => from[side.other()].unmountable,
             (Self::HungDaemon, Class::Fault) => {
                 event == Event::StorageNetworkFails || (event == Event::BrickDies && from[side].daemon_hangs)
             }
             // Once the fault is repaired, nothing would end the hang.
             (Self::HungDaemon, Class::Repair) => from.nodes.iter().all(|node| !node.daemon_hangs),
-            (Self::Faults(_) | Self::Restless(_), Class::Fault) => event != Event::DiskRefusesWrite,
+            (Self::Faults(_) | Self::Restless(_) | Self::Damaged(_), Class::Fault) => event != Event::DiskRefusesWrite,
             (Self::Failover, Class::Fault) => event != Event::BothLosePower,
             (Self::Session, Class::Fault) => match event {
                 Event::LosesPower | Event::PacemakerShutsDown => from.client.node != Some(side),
@@ -130,7 +147,7 @@ impl Scenario {
     }
 
     pub(crate) fn counts_disturbances(self) -> bool {
-        matches!(self, Self::Faults(_)) || self.tracks_contents()
+        matches!(self, Self::Faults(_) | Self::Damaged(_)) || self.tracks_contents()
     }
 
     fn tracks_contents(self) -> bool {
@@ -183,6 +200,9 @@ impl Scenario {
 
     /// Whether the service must come back from this state although no fault is repaired.
     pub(crate) fn demands_service(self, state: &State) -> bool {
+        if self == Self::Unmountable {
+            return false;
+        }
         !(matches!(self, Self::Faults(_) | Self::Restless(_)) || self.tracks_contents()) || has_survivor(state)
     }
 }

@@ -4,6 +4,7 @@ use std::ops::{Index, IndexMut};
 
 use crate::contents::{Contents, Safeguard};
 pub use crate::side::{SIDES, Side};
+use crate::trial::Writes;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Holder {
@@ -104,6 +105,7 @@ pub struct Report {
     pub sealed: bool,
     pub unclean: bool,
     pub indexed: bool,
+    pub untouched: bool,
     pub asks: bool,
     /// Whether no client of the sender can write to the outdated brick.
     pub detached: bool,
@@ -130,6 +132,8 @@ pub struct Replica {
     /// A power cut has kept the index entry of a mark, and lost its counter. Only an image has such entries.
     pub bare_entry: bool,
     pub gap: Option<Gap>,
+    /// The image does not mount from it.
+    pub damaged: bool,
 }
 
 impl Replica {
@@ -192,6 +196,8 @@ pub struct Node {
     pub sealed: bool,
     pub unclean: bool,
     pub indexed: bool,
+    pub unmountable: bool,
+    pub writes: Writes,
     /// It has blamed the peer for everything in the run of the peer's last report.
     pub has_blamed: bool,
     pub mode: Mode,

@@ -4,7 +4,7 @@ use lockstep_model::Event::{
     BothLosePower, BrickIsReplaced, BrickLosesFile, DiskLosesCache, DiskRefusesWrite, LosesPower, Reboots,
     ReturnsToSnapshot,
 };
-use lockstep_model::{Event, Safeguard, Scenario, check};
+use lockstep_model::{Event, Model, RULES, Safeguard, Scenario, check, check_safety};
 
 use crate::checkpoints::{assert_safeguards_are_necessary, weakened};
 use crate::mutations::{assert_unsafe, changed};
@@ -52,6 +52,24 @@ fn a_mount_of_both_bricks_is_unsafe_after_a_power_cut() {
 #[test]
 fn the_outdated_node_must_hand_over_its_marks() {
     assert_safeguards_are_necessary(&[(Safeguard::HandOverMarks, POWER_CUT)]);
+}
+
+#[test]
+fn the_service_returns_on_the_good_replica_if_the_image_does_not_mount_on_the_standby() {
+    holds(Scenario::Unmountable);
+}
+
+#[test]
+fn an_image_that_does_not_mount_is_not_copied_and_costs_no_write() {
+    check_safety(&mut Model::new(RULES), Scenario::Damaged(2)).unwrap();
+}
+
+#[test]
+fn weaker_rules_for_an_image_that_does_not_mount_are_unsafe() {
+    assert_unsafe(changed("is_source && $unmountable", "false"), &[Scenario::Damaged(2)]);
+    for condition in [" && $untouched", " && $peer_untouched"] {
+        assert_unsafe(changed(condition, ""), &[Scenario::Damaged(2)]);
+    }
 }
 
 /// Too slow for the gate. `tests/soak/model` runs it.

@@ -2,8 +2,14 @@
 
 use lockstep_model::{Model, Operation, RULES, Scenario, check, check_safety};
 
-const QUICK: [Scenario; 5] =
-    [Scenario::HungDaemon, Scenario::Takeover, Scenario::Session, Scenario::Failover, Scenario::Restless(0)];
+const QUICK: [Scenario; 6] = [
+    Scenario::HungDaemon,
+    Scenario::Takeover,
+    Scenario::Session,
+    Scenario::Failover,
+    Scenario::Restless(0),
+    Scenario::Unmountable,
+];
 
 /// The conditions of the rules that matter only after two faults.
 const RARE_RULES: [&str; 8] = [

@@ -10,7 +10,7 @@ from ..gluster.layout import FOLDER
 from .filesystem import mount_files
 from .header import changed_header
 from .loop import is_in_use
-from .system import PROGRAM, Places, RefusedError
+from .system import PROGRAM, Places, UnmountableError
 
 # The check of a large file system can take hours. The service waits only so long, and then starts as after a crash.
 URGENT_CHECK_SECONDS = 20
@@ -51,7 +51,7 @@ def check_before_use(places: Places, files: Path, *, is_urgent: bool) -> None:
             return
     record_check(places, has_passed=status == 0)
     if status != 0:
-        raise RefusedError(
+        raise UnmountableError(
             f"the file system in the image is damaged ({places.run}/check.log): disable the service, and run "
             f"`{PROGRAM} repair {places.volume}`"
         )

@@ -10,6 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from ..commands import CommandError
+from ..gluster.key_blocks import find_damage
 from ..gluster.rpc import LinkError
 from ..mounts import is_mounted
 from .check import record_check, replay_log
@@ -21,10 +22,11 @@ from .header import changed_header
 from .jobs import note_of, start_job
 from .move import move, remove_image, remove_plain_copy
 from .outline import update_outline
+from .record import forget_failed_mount
 from .reserve import reserve
 from .service import ServiceMount
 from .session import attached_image, hide_mounts, image_files, sharded_volume
-from .system import ImageError, Places
+from .system import ImageError, Places, UnmountableError
 
 USAGE = """usage: image mount VOLUME DIRECTORY   mount the image without Pacemaker
        image unmount VOLUME
@@ -82,12 +84,14 @@ def repair(volume: str, options: list[str]) -> int:
     with sharded_volume(places), attached_image(places):
         files = places.run / "files"
         files.mkdir(exist_ok=True)
-        with suppress(CommandError):
+        with suppress(CommandError, UnmountableError):
             replay_log(places, files)
         status = subprocess.call(["xfs_repair", *options, places.device])
         # With `-n`, 1 means damage. Any other failure shows nothing about the file system.
         if status == 0 or (status, options) == (1, ["-n"]):
             record_check(places, has_passed=status == 0)
+        if status == 0:
+            forget_failed_mount(volume)
         release_image(places)
     return status
 
@@ -102,6 +106,11 @@ def update_outlines() -> None:
         places = Places.of_service(folder.name.removeprefix("image-"))
         for path in mount_points(places)[:1] if is_mounted(places.sharded) else ():
             update_outline(places, Path(path))
+
+
+def print_damage(brick: str) -> None:
+    if block := find_damage(brick):
+        print(block.name)
 
 
 def job(volume: str, task: str, *arguments: str) -> None:
@@ -131,6 +140,7 @@ def dispatch(command: str = "", *arguments: str) -> int | None:
         "agent": lambda: agent(volume),
         "outline": update_outlines,
         "files": lambda: print_files(volume, rest),
+        "damage": lambda: print_damage(arguments[0]),
         "start": lambda: start_job(volume, rest),
         "job": lambda: job(volume, *rest),
         "run": lambda: run_inside(volume, rest),

@@ -11,7 +11,7 @@ import signal
 from contextlib import suppress
 from pathlib import Path
 
-from ..commands import run, within
+from ..commands import CommandError, run, succeeds, within
 from ..gluster.layout import FOLDER
 from ..mounts import mounts
 from .claim import Holder, abandoned, is_job_running, lock_disk, take_claim
@@ -19,7 +19,7 @@ from .client import require_shards
 from .crash import has_announced_failure, settle_replicas
 from .header import changed_header, read_header
 from .loop import attach, detach, is_in_use, settings_of
-from .system import BusyError, Places
+from .system import BusyError, Places, UnmountableError
 
 # Pacemaker limits the wait of the service. A crashed node keeps its lock until the bricks notice the loss.
 LOCK_SECONDS = {Holder.SERVICE: 86400, Holder.JOB: 5, Holder.HAND: 0}
@@ -56,7 +56,33 @@ def mount_files(places: Places, files: Path, *, wsync: bool = False) -> None:
     # With this context, the service needs the same permissions as on a plain volume.
     if Path("/sys/fs/selinux/enforce").exists():
         options += ",context=system_u:object_r:fusefs_t:s0"
-    run("mount", "--no-canonicalize", "-t", "xfs", "-o", options, places.device, files)
+    command = ["mount", "--no-canonicalize", "-t", "xfs", "-o", options, str(places.device), str(files)]
+    if succeeds(*command):
+        return
+    # A brick may have been away during the first attempt.
+    require_volume(places)
+    try:
+        run(*command)
+    except CommandError as error:
+        if files.is_dir() and "xfs" in Path("/proc/filesystems").read_text().split():
+            raise UnmountableError(f"the image on volume {places.volume} does not mount: {error}") from error
+        raise
+
+
+def require_root(places: Places, files: Path) -> None:
+    """After some damage, XFS shuts down during the mount, and still reports success."""
+    try:
+        with os.scandir(files) as names:
+            next(names, None)
+    except OSError as error:
+        require_volume(places)
+        raise UnmountableError(f"the image on volume {places.volume} does not mount: {error.strerror}") from error
+
+
+def require_volume(places: Places) -> None:
+    """The image is not to blame for a failure while the bricks take no reads or writes."""
+    with changed_header(places):
+        pass
 
 
 def mount_points(places: Places) -> list[str]:

@@ -9,15 +9,15 @@ from __future__ import annotations
 import json
 import os
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import asdict, dataclass, field
 
 from ..files import locked, opened
+from ..gluster.key_blocks import HEADER_FORMAT, is_header
 from ..gluster.layout import DISK, HEADER_BYTES
 from .client import sync_first_shard
-from .system import ImageError, Places, RefusedError
+from .system import ImageError, Places, UnmountableError
 
-HEADER_FORMAT = 1
 PATTERNS_BYTES = 4096 - HEADER_BYTES
 
 
@@ -46,13 +46,11 @@ def read_header(places: Places) -> Header:
             data = os.pread(disk, HEADER_BYTES + PATTERNS_BYTES, 0)
     except FileNotFoundError:
         raise ImageError(f"volume {places.volume} has no image") from None
-    try:
-        values = json.loads(data[:HEADER_BYTES])
-        if values["format"] == HEADER_FORMAT:
-            return Header(**values, outline=data[HEADER_BYTES:].decode(errors="replace").split())
-    except (ValueError, TypeError, KeyError):
-        pass
-    raise RefusedError(f"the header of the image on volume {places.volume} is damaged, or is from a newer bricklayer")
+    if is_header(data) and (values := json.loads(data[:HEADER_BYTES]))["format"] == HEADER_FORMAT:
+        return Header(**values, outline=data[HEADER_BYTES:].decode(errors="replace").split())
+    raise UnmountableError(
+        f"the header of the image on volume {places.volume} is damaged, or is from a newer bricklayer"
+    )
 
 
 def write_header(places: Places, header: Header) -> None:
@@ -61,9 +59,14 @@ def write_header(places: Places, header: Header) -> None:
     lines = [(" ".join(values.pop("outline")), PATTERNS_BYTES), (json.dumps(values), HEADER_BYTES)]
     if any(len(text.encode()) >= length for text, length in lines):
         raise ImageError("the paths of the service are too long for the header of its image")
+    data = b"".join(text.encode().ljust(length - 1) + b"\n" for text, length in reversed(lines))
+    (places.run / "header").unlink(missing_ok=True)
     with opened(places.sharded / DISK, os.O_WRONLY) as disk:
-        os.pwrite(disk, b"".join(text.encode().ljust(length - 1) + b"\n" for text, length in reversed(lines)), 0)
+        os.pwrite(disk, data, 0)
         sync_first_shard(places, disk)
+    # The lockstep daemon repairs a damaged header from this copy.
+    with suppress(OSError):
+        (places.run / "header").write_bytes(data)
 
 
 @contextmanager

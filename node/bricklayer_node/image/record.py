@@ -1,14 +1,20 @@
-"""Lets a job or a manual mount obey the record of lockstep. `guest.sh` is the daemon's side of this."""
+"""Lets a job or a manual mount obey the record of lockstep, and reports whether the image mounts.
+
+`guest.sh` and `trial.sh` are the daemon's side of this.
+"""
 
 from __future__ import annotations
 
 import os
 import re
 import socket
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from ..commands import within
-from .system import BusyError, RefusedError
+from ..files import read_text, replace_file
+from .system import BusyError, RefusedError, UnmountableError
 
 LOCKSTEP = "/usr/local/lib/bricklayer/lockstep"
 ANSWER_SECONDS = 30
@@ -19,6 +25,40 @@ def add_guest(volume: str, pid: int) -> None:
     started_at = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[19]
     with open(f"/run/bricklayer/lockstep-{volume}/guests", "a") as guests:
         guests.write(f"{pid} {started_at}\n")
+
+
+@contextmanager
+def reported_start(volume: str) -> Iterator[None]:
+    """The service writes nothing before its start has ended."""
+    volatile = Path(f"/run/bricklayer/lockstep-{volume}")
+    with suppress(OSError):
+        (volatile / "starting").touch()
+    try:
+        yield
+        forget_failed_mount(volume)
+    except UnmountableError:
+        with suppress(OSError):
+            (volatile / "trial").replace(volatile / "untouched")
+        if marker := unmountable_marker(volume):
+            replace_file(marker, "")
+        else:
+            (volatile / "disturbed").touch()
+        raise
+    finally:
+        for name in ("trial", "starting"):
+            (volatile / name).unlink(missing_ok=True)
+
+
+def unmountable_marker(volume: str) -> Path | None:
+    """`None` if a client on this node reads from the other replica."""
+    stored = Path(f"/var/lib/bricklayer/lockstep/{volume}")
+    holder, replica = read_text(stored / "record").split()[2:3], read_text(stored / "identity").split()[:1]
+    return stored / "unmountable" if holder and holder in (["both"], replica) else None
+
+
+def forget_failed_mount(volume: str) -> None:
+    if (marker := unmountable_marker(volume)) and marker.exists():
+        marker.unlink()
 
 
 def is_reachable(host: str) -> bool:

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import subprocess
 import sys
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from pathlib import Path
 
 from ..files import opened
@@ -17,13 +18,21 @@ from .claim import Holder
 from .client import CLIENT_OPTIONS, GRAPH_FILTER, brick_paths, clear_marks, mount_volume, unmount_volume
 from .crash import announce_failure
 from .errors import has_failed_in_the_end, has_failed_so_far
-from .filesystem import mount_files, mount_points, release_image, take_image, unmount_files
+from .filesystem import mount_files, mount_points, release_image, require_root, take_image, unmount_files
 from .header import changed_header, read_header
 from .loop import detach, settings_of, tune
 from .outline import update_outline
-from .system import ImageError, Places, RefusedError, protect_clients
+from .record import reported_start
+from .system import ImageError, Places, RefusedError, UnmountableError, protect_clients
 
 NOT_RUNNING = 7
+
+
+class AgentError(Exception):
+    """The agent of lockstep has failed, and has printed why."""
+
+    def __init__(self, status: int) -> None:
+        self.status = status
 
 
 class ServiceMount:
@@ -51,13 +60,26 @@ class ServiceMount:
             if str(self.files) in mount_points(self.places) and not self.is_by_hand():
                 return 0
             self.stop()
+        try:
+            with reported_start(self.places.volume) if self.in_lockstep else nullcontext():
+                self.mount(holder, wsync=wsync)
+        except AgentError as error:
+            return error.status
+        return 0
+
+    def mount(self, holder: Holder, *, wsync: bool) -> None:
         self.places.sharded.mkdir(parents=True, exist_ok=True)
         protect_clients()
         if not self.in_lockstep:
             mount_volume(self.places, self.options)
         elif status := self.lockstep("start"):
-            return status
-        header = read_header(self.places)
+            raise AgentError(status)
+        try:
+            header = read_header(self.places)
+        except OSError as error:
+            if error.errno != errno.EIO:
+                raise
+            raise UnmountableError(f"the header of the image on volume {self.places.volume} is unreadable") from error
         # Only the CIB shows whether the plain files have changed since both sides were equal.
         if header.state != "live" and not (header.equal_at and holder is Holder.SERVICE):
             raise RefusedError(f"the image on volume {self.places.volume} does not have the files of the service")
@@ -69,7 +91,7 @@ class ServiceMount:
         if header.needs_check:
             check_before_use(self.places, self.files, is_urgent=holder is Holder.SERVICE)
         mount_files(self.places, self.files, wsync=wsync)
-        return 0
+        require_root(self.places, self.files)
 
     def monitor(self) -> int:
         if not self.is_present():
@@ -111,6 +133,8 @@ class ServiceMount:
             # Pacemaker may have tried to restart a program on the failed file system. The daemon clears that failure.
             with suppress(OSError):
                 Path(f"/run/bricklayer/lockstep-{places.volume}/disturbed").touch()
+        # A start that was killed has left this.
+        Path(f"/run/bricklayer/lockstep-{places.volume}/starting").unlink(missing_ok=True)
         for name in ("claim", "failed"):
             (places.run / name).unlink(missing_ok=True)
         # The agent of lockstep cannot unmount a volume on which the kernel still has the image open.

@@ -28,6 +28,10 @@ class RefusedError(ImageError):
     status = 3
 
 
+class UnmountableError(RefusedError):
+    """The contents of the image keep it from being mounted."""
+
+
 class BusyError(ImageError):
     status = 75
 

@@ -13,6 +13,7 @@ from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
 from uuid import UUID
 
+from ..gluster import key_blocks
 from ..gluster.brick import File
 from .replica import Replica
 from .results import Progress
@@ -110,6 +111,9 @@ def copy(replica: Replica, file: UUID, progress: Progress, locked: Lock = nullco
     """
     with locked():
         status, old_size = os.lstat(replica.handle(file)), replica.peer.get(file).size
+        if any(it.is_damaged() for it in key_blocks.by_inode(replica.root).get(status.st_ino, ())):
+            Path("defects/damaged").touch()
+            raise OSError(errno.EIO, "this node's disk has damaged a block of the image")
         is_dense = status.st_blocks * 512 >= status.st_size
         # This saves a request for each small file of a new replica.
         is_one_write = locked is nullcontext and old_size == 0 and is_dense and status.st_size <= BLOCK

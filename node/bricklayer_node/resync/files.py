@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from uuid import UUID
 
+from ..gluster import key_blocks
 from . import contents, marks, metadata
 from .marks import Counters, Mark
 from .replica import Replica, ids_in
@@ -49,7 +50,7 @@ class FileHealer:
         if not self.copies_data or not mark.counters.data or not stat.S_ISREG(mark.status.st_mode):
             return False
         # The service can change all of an image again and again, so its data waits for `locked.py`.
-        if self.replica.is_shard(mark.status):
+        if self.replica.is_shard(mark.status) or mark.status.st_ino in key_blocks.by_inode(self.replica.root):
             return False
         is_in_use = any(marks.counters(mark.path, marks.DIRTY))
         return not is_in_use and (mark.status.st_size <= contents.BLOCK or self.backlog > FEW)

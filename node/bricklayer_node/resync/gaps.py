@@ -1,4 +1,4 @@
-"""Finds the shards that a brick has lost, as after `xfs_repair`.
+"""Finds the shards that a brick has lost, as after `xfs_repair`, and damaged blocks of an image.
 
 A client would read such a gap as zeros, and a resync would delete the shard from the other replica too.
 """
@@ -12,6 +12,7 @@ from pathlib import Path
 from uuid import UUID
 
 from ..gluster.blanks import sync_each_write
+from ..gluster.key_blocks import find_damage
 from ..gluster.layout import DISK, FOLDER, SHARD_BYTES, SHARDS, Layout
 from .replica import Replica
 from .sectors import DEAD
@@ -58,6 +59,11 @@ def inspect(replica: Replica, depth: str) -> None:
             Path("defects/gaps").touch()
     if any(Path(replica.root, DEAD).glob("*")):
         Path("defects/dead").touch()
+
+
+def check_key_blocks(replica: Replica) -> None:
+    if find_damage(replica.root):
+        Path("defects/damaged").touch()
 
 
 def require_none(replica: Replica) -> None:

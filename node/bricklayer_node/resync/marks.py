@@ -16,6 +16,7 @@ from struct import unpack
 from typing import NamedTuple
 from uuid import UUID
 
+from ..gluster.layout import DISK, SHARDS
 from .replica import Inode, Replica, ids_in, read_attribute
 
 DIRTY = "trusted.afr.dirty"
@@ -138,6 +139,13 @@ def hand_over_blame(replica: Replica) -> None:
         if not mark or not any(mark.counters):
             with suppress(FileNotFoundError):
                 os.unlink(f"{replica.indices}/xattrop/{file}")
+
+
+def request_image(replica: Replica) -> None:
+    """No mark shows why the image on a stale replica does not mount, so the current one blames it for each piece."""
+    for path in (Path(replica.root, DISK), *Path(replica.root, SHARDS).glob("*")):
+        if file := read_attribute(str(path), "trusted.gfid"):
+            replica.peer.add(UUID(bytes=file), f"trusted.afr.{replica.config.own.name}", Counters(data=1))
 
 
 def has_leftovers(replica: Replica) -> bool:

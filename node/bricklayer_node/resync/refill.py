@@ -99,6 +99,7 @@ def add_as_blanks(replica: Replica) -> None:
         return
     if not all(replica.peer.find(Name(ROOT, it.encode())) for it in (FOLDER, SHARDS)):
         return
+    Path("untouched").unlink(missing_ok=True)
     add_folder(replica)
     # With this folder, the listing knows that the files are shards.
     if not replica.own.find(folder := Name(ROOT, FOLDER.encode())):

@@ -1,7 +1,8 @@
 """Repairs what this node's disk has failed to read or write. `disk.sh` describes the list of these defects.
 
 Most disks replace a bad sector when it is written. So a block is written again, with the data from the kernel's cache,
-from the disk, or else from the other replica.
+from the disk, or else from the other replica. A stale replica is used only if the block cannot have changed since it
+was current, or if the user has accepted older data.
 """
 
 from __future__ import annotations
@@ -11,21 +12,23 @@ import os
 import signal
 import stat
 import sys
-import time
 from collections.abc import Iterator
-from contextlib import closing, suppress
+from contextlib import closing, nullcontext, suppress
 from pathlib import Path
 from typing import NamedTuple
 from uuid import UUID, uuid4
 
-from . import gaps, refill, results, scans
+from ..gluster import key_blocks
+from . import gaps, marks, refill, results, scans
 from .contents import BLOCK, next_data
 from .replica import Replica
 from .sectors import DEAD, KEPT, SECTOR, DiskFile
 
 DEFECTS = Path("defects")
-# The seconds between the reads of a block before stale data may replace it. An error of a cable passes meanwhile.
-RETRY_PAUSES = (1, 3, 6)
+
+
+class UndecidedError(OSError):
+    """Only the user can choose between an I/O error and older data."""
 
 
 class Sides(NamedTuple):
@@ -33,13 +36,16 @@ class Sides(NamedTuple):
     peer: str
     # `current` or `stale`
     own: str
+    # Whether this resync has marked each file in which the stale replica differs.
+    is_compared: bool = False
+    # Whether the user has accepted older data for this defect.
+    accepts_older: bool = False
 
 
 class FileRepair:
     def __init__(self, replica: Replica, file: UUID, disk: DiskFile, sides: Sides) -> None:
         self.replica, self.file, self.disk = replica, file, disk
-        self.peer, self.is_stale = sides.peer, sides.own == "stale"
-        self.has_retried = False
+        self.sides, self.peer, self.is_stale = sides, sides.peer, sides.own == "stale"
 
     def pieces(self) -> Iterator[int]:
         """A write can also have failed in space that is only reserved, but not in a hole."""
@@ -82,15 +88,38 @@ class FileRepair:
                 if not all([self.write(at, sector) for at, sector in data.items()]):
                     raise OSError(errno.EIO, "a sector takes no write")
 
+    def restore(self, block: key_blocks.KeyBlock) -> None:
+        """The block has wrong contents. The damage can also have shortened its file."""
+        is_complete = self.disk.size() >= block.offset + SECTOR
+        with self.replica.data_locked(self.file), self.disk.unchanged() if is_complete else nullcontext():
+            if not block.is_damaged():
+                return
+            copies = (self.disk.read(block.offset, SECTOR) or b"", header_of_service())
+            if not (data := next(filter(block.is_valid, copies), None)):
+                if not block.is_valid(data := self.fetch(block.offset, SECTOR)):
+                    raise OSError(errno.EIO, f"the {block.name} of the image is damaged on the other replica too")
+                self.use_spare(block.offset, data)
+            if not self.write(block.offset, data):
+                raise OSError(errno.EIO, "a sector takes no write")
+
+    def is_spare_older(self) -> bool:
+        """Raises unless the other replica's data may be used. A mark is about a whole file, and not about a block."""
+        if self.peer == "current":
+            return False
+        path, copy = self.replica.handle(self.file), self.replica.peer.find(self.file)
+        is_marked = any(marks.counters(path, key).data for key in (marks.DIRTY, marks.blame_key(self.replica)))
+        if is_marked or not copy or copy.size != self.disk.size():
+            if not self.sides.accepts_older:
+                raise UndecidedError(errno.EIO, f"the other replica may have only an older version of {self.name()}")
+            return True
+        if not self.sides.is_compared:
+            raise OSError(errno.EIO, "the replicas have not been compared yet")
+        return False
+
     def fetch(self, offset: int, length: int) -> bytes:
         if self.peer in refill.UNREACHABLE:
-            raise OSError(errno.EIO, "only the other replica can have the data of an unreadable sector")
-        if self.peer != "current" and not self.has_retried:
-            for seconds in RETRY_PAUSES:
-                time.sleep(seconds)
-                self.disk.read(offset, length)
-            self.has_retried = True
-        if self.peer != "current" and not self.is_disk_working():
+            raise OSError(errno.EIO, "only the other replica can have the data of that sector")
+        if self.is_spare_older() and not self.is_disk_working():
             raise OSError(errno.EIO, "it reads nothing")
         # The service has deleted it there.
         if not self.replica.peer.find(self.file) and self.is_stale:
@@ -106,7 +135,7 @@ class FileRepair:
             return other.read_disk(0, SECTOR) is not None
 
     def use_spare(self, offset: int, data: bytes) -> bytes:
-        if self.peer != "current":
+        if self.is_spare_older():
             results.record_loss(f"the 4 KiB at byte {offset} of {self.name()}")
             self.disk.set_aside(offset, f"{self.replica.root}/{KEPT}/{self.file}.{offset}.{uuid4().hex[:8]}")
         return data
@@ -125,11 +154,30 @@ class FileRepair:
         return f"the file with the id {self.file}"
 
 
+def header_of_service() -> bytes:
+    """Only the node that has mounted the image changes its header, and that node keeps a copy."""
+    run = Path.cwd().with_name(Path.cwd().name.replace("lockstep-", "image-", 1))
+    with suppress(OSError):
+        claim, header = (run / "claim").read_bytes(), (run / "header").read_bytes()
+        if claim and claim in header and len(header) == SECTOR:
+            return header
+    return b""
+
+
 def repair_file(replicas: list[Replica], file: UUID, sides: Sides, *, rewrites_all: bool) -> None:
     for replica in replicas:
         if (inode := replica.locate(file)) and stat.S_ISREG(inode.status.st_mode):
             with closing(DiskFile(inode.path)) as disk:
                 FileRepair(replica, file, disk, sides).run(rewrites_all=rewrites_all)
+
+
+def restore_key_blocks(replica: Replica, sides: Sides) -> None:
+    for block in key_blocks.of_brick(replica.root):
+        if block.is_damaged():
+            with closing(DiskFile(block.path)) as disk:
+                FileRepair(replica, UUID(bytes=os.getxattr(block.path, "trusted.gfid")), disk, sides).restore(block)
+            # The daemon then lets Pacemaker try again a start that has failed for this reason.
+            Path("disturbed").touch()
 
 
 def forget_cache(replica: Replica) -> None:
@@ -158,29 +206,37 @@ def repair_defect(replicas: list[Replica], name: str, sides: Sides) -> None:
     for replica in replicas if not file else ():
         if kind == "gaps":
             refill.fill(replica, sides.peer)
+        elif kind == "damaged":
+            restore_key_blocks(replica, sides)
         else:
             {"other": forget_cache, "dead": release_dead_blocks}[kind](replica)
 
 
-def repair(replicas: list[Replica], peer: str, own: str) -> None:
+def repair(replicas: list[Replica], peer: str, own: str, step: str) -> None:
     """The healer writes to a stale replica without locks, so its unreadable blocks wait until it is current."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     failures, names = [], {it.name.removesuffix("~") for it in DEFECTS.iterdir() if it.stat().st_size}
+    accepted, undecided = results.read("accepted").partition(" ")[0].split(","), {}
     # Otherwise, the kernel would report the same error to the next sync, and so end the resync that follows.
     for replica in replicas if any(name.startswith(("write", "other")) for name in names) else ():
         with suppress(OSError):
             replica.sync()
     # The rest of the cache is dropped only after it has been written again.
     for name in sorted(names, key=lambda it: "." not in it):
-        if own == "stale" and name.startswith(("read", "gaps")):
+        if own == "stale" and name.startswith(("read", "gaps", "damaged")):
             continue
         taken = DEFECTS / f"{name}~"
         with suppress(FileNotFoundError):
             if (DEFECTS / name).stat().st_size:
                 (DEFECTS / name).replace(taken)
         try:
-            repair_defect(replicas, name, Sides(peer, own))
+            repair_defect(replicas, name, Sides(peer, own, step != "start", name in accepted))
             taken.unlink()
+        except UndecidedError as error:
+            undecided[name] = error.strerror
         except OSError as error:
             failures.append(error.strerror or str(error))
+    if any(accepted):
+        Path("accepted").unlink(missing_ok=True)
     results.write("unrepaired", failures[0] if failures else "")
+    results.write("undecided", f"{','.join(undecided)} {undecided[min(undecided)]}" if undecided else "")

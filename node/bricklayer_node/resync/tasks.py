@@ -38,9 +38,16 @@ FOR_EACH_BRICK: dict[str, Callable[..., None]] = {
     "trim": space.trim,
     "sync": Replica.sync,
     "inspect": gaps.inspect,
+    "check-key-blocks": gaps.check_key_blocks,
+    "request-image": marks.request_image,
     "add-blanks": refill.add_as_blanks,
     "require-shards": gaps.require_none,
 }
+
+
+def pause_after_failure(seconds: float) -> None:
+    """While a block waits for the user, each attempt only reads the bad sector again."""
+    time.sleep(10 if results.read("undecided") else seconds)
 
 
 def heal(replicas: list[Replica], what: str) -> None:
@@ -64,7 +71,10 @@ def heal(replicas: list[Replica], what: str) -> None:
             for healer in healers:
                 healer.finish()
             results.write("names", "none")
-        time.sleep(0.02 if busy and failed_passes <= MOST_FAILED_PASSES else 0.5)
+        if failed_passes > MOST_FAILED_PASSES:
+            pause_after_failure(0.5)
+        else:
+            time.sleep(0.02 if busy else 0.5)
 
 
 def heal_data(replicas: list[Replica], log: str, *options: str) -> None:
@@ -108,7 +118,7 @@ def main(volfile: str, host: str, *tasks: str) -> None:
             Path("defects/other").touch()
         results.report_problem(str(error))
         # The daemon starts the task again at once.
-        time.sleep(1)
+        pause_after_failure(1)
         sys.exit(1)
 
 

@@ -9,7 +9,7 @@ use std::borrow::Cow;
 use super::program::{self, ImageHeader, ImagePhase, ImageReport};
 use crate::desired::database::DatabaseFiles;
 use crate::desired::{Brick, Mount, Spec, Volume};
-use crate::features::lockstep::state::MountAgent;
+use crate::features::lockstep::state::{MountAgent, ReplicaRecord};
 use crate::model::{LongForm, MountName, NodeName, Observed, Query, ServiceName, SubjectKind, UnknownReason};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
@@ -100,6 +100,24 @@ impl<'a> ImageMount<'a> {
     /// Whether a brick has anything of an image.
     pub(super) fn exists(&self) -> bool {
         self.any_header().is_some() || self.is_on_bricks()
+    }
+
+    /// The damage that keeps a replica from being mounted. A stale replica is incomplete anyway until its resync ends.
+    pub(super) fn damage(&self) -> Vec<String> {
+        let volume = &self.mount.volume;
+        let is_stale = |node| {
+            let record = self.pacemaker().map(|pacemaker| ReplicaRecord::of(&pacemaker, volume, self.volume));
+            self.volume.uses_lockstep() && record.is_some_and(|it| it.is_current(node) == Some(false))
+        };
+        let damaged = self.known().filter_map(|(node, report)| Some((node, report.damaged.as_ref()?)));
+        let remedy = if self.volume.uses_lockstep() {
+            "the lockstep daemon restores it within a minute if the other replica is current"
+        } else {
+            "`volume verify` can restore it from another replica"
+        };
+        let message =
+            |(node, block)| format!("the {block} of the image on volume {volume} is damaged on {node}; {remedy}");
+        damaged.filter(|(node, _)| !is_stale(*node)).map(message).collect()
     }
 
     pub(super) fn has_plain_files(&self) -> bool {

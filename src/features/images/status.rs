@@ -20,6 +20,12 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
             continue;
         }
         degraded.extend(unreadable(&image));
+        for damage in image.damage() {
+            // It can be there already, as the reason why the service cannot fail over.
+            if !degraded.iter().any(|problem| problem.contains(&damage)) {
+                degraded.push(damage);
+            }
+        }
         if image.volume.replica == Some(2) && image.agent() == MountAgent::Plain {
             degraded.push(format!("the image on volume {volume} is on two replicas without lockstep"));
         }

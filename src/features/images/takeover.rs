@@ -8,9 +8,12 @@ use crate::tools::node::runtime::RuntimeState;
 use crate::tools::node::{self, runtime};
 
 pub(super) fn check(&Takeover { cx, name, to, .. }: &Takeover<'_>, gaps: &mut Gaps) {
-    if !ImageMount::all(cx).iter().any(|image| image.service == name && image.in_cib() == Some(true)) {
+    let mut images = ImageMount::all(cx);
+    images.retain(|image| image.service == name && image.in_cib() == Some(true));
+    if images.is_empty() {
         return;
     }
+    gaps.in_cluster.extend(images.iter().flat_map(ImageMount::damage));
     let facts = cx.node_facts(to);
     let packages = facts
         .known()

@@ -2,7 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use super::program::{DiskEvent, DiskHealth, SCRIPT_FILE};
+use super::program::{CurrentReplicas, DiskEvent, DiskHealth, SCRIPT_FILE, vitals};
+use super::state::ReplicaRecord;
+use crate::desired::lockstep as desired;
+use crate::desired::resources::mount::IMAGE_PROGRAM;
 use crate::model::{Next, NodeName, VolumeName};
 use crate::observed::PlanContext;
 
@@ -26,12 +29,16 @@ impl DiskReport<'_> {
     /// Why the volume is degraded.
     pub(super) fn problem(&self) -> Option<String> {
         let Self { volume, node, health } = self;
-        let defect = health.defects.iter().max_by_key(|it| (it.obstacle.is_some(), it.is_gap))?;
+        let defect = health.defects.iter().max_by_key(|it| (it.obstacle.is_some(), it.is_gap, it.is_undecided))?;
         let (error, hint) = self.error();
         Some(match &defect.obstacle {
             None => format!("{error}, and volume {volume} is not repaired yet: {hint}"),
             Some(why) if defect.is_gap => format!(
                 "{error}, and {why}; to go on without their data, run `{SCRIPT_FILE} recover {volume}` on {node}"
+            ),
+            Some(why) if defect.is_undecided => format!(
+                "{error}, and {why}, so the resync of volume {volume} waits: write that data again or restore a \
+                 backup; to fill the lost blocks with the older data, run `{SCRIPT_FILE} accept-older {volume}` on {node}"
             ),
             Some(why) => format!("{error}, and {why}: {hint}, and replace it"),
         })
@@ -55,6 +62,26 @@ impl DiskReport<'_> {
     }
 }
 
+/// Why the resync does not end, if the image on the only current replica does not mount.
+pub(super) fn unmountable(cx: &PlanContext<'_>, volume: &VolumeName, record: &ReplicaRecord<'_>) -> Option<String> {
+    let health = |node| cx.query(node, &vitals(volume.as_str())).known().map(|it| it.disk.clone());
+    let node = record.only_current()?;
+    let own = health(node).filter(|it| it.is_unmountable)?;
+    let (other, report) = record.reports.iter().find(|(other, _)| **other != node)?;
+    let has_other_written = report.as_ref().is_some_and(|it| it.current != CurrentReplicas::Both)
+        && health(other).is_some_and(|it| !it.is_untouched);
+    let problem = format!("the image of volume {volume} does not mount on {node}, so it is not copied to {other}");
+    Some(if own.is_untouched && !has_other_written {
+        format!("{problem}; {other} has every write, and takes over once its brick is back")
+    } else {
+        format!(
+            "{problem}: run {}, and then `{IMAGE_PROGRAM} repair {volume}` on {node}; to go on with the older data of \
+             {other} instead, run `{SCRIPT_FILE} recover {volume}` there",
+            cx.suggest(Next::Disable(desired::service(cx.spec, volume)?))
+        )
+    })
+}
+
 /// The daemon learns of an I/O error only from the log of its brick.
 pub(super) fn unlogged(
     cx: &PlanContext<'_>,
@@ -76,7 +103,6 @@ fn time(event: &DiskEvent) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::program::vitals;
     use super::*;
     use crate::model::Output;
 
@@ -86,6 +112,13 @@ mod tests {
         let report =
             DiskReport { volume: &VolumeName::new("data").unwrap(), node: &NodeName::new("n1").unwrap(), health };
         (report.problem(), report.notices().collect())
+    }
+
+    #[test]
+    fn a_block_that_waits_for_the_user_comes_with_the_command_that_decides() {
+        let (problem, _) = reported("defect\tundecided the other is older\ndefect\tread another obstacle\n");
+        let problem = problem.unwrap();
+        assert!(problem.contains("the other is older") && problem.ends_with("lockstep accept-older data` on n1"));
     }
 
     #[test]

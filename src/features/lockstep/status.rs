@@ -116,6 +116,7 @@ fn reasons(cx: &PlanContext<'_>, pacemaker: &PacemakerState, name: &VolumeName, 
         let effect = running.map(|service| format!(", so service {service} runs on one replica")).unwrap_or_default();
         reasons.push(format!("only the replica of volume {name} on {current} is current{since}{effect}"));
     }
+    reasons.extend(disk_report::unmountable(cx, name, &record));
     reasons.extend(resync(cx, name.as_str()).map(|resync| resync.to_string()));
     reasons.extend(record.loss_notice(cx, name).map(|(message, hint)| format!("{message}; {hint}")));
     for (node, report) in &record.reports {

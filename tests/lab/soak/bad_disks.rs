@@ -9,8 +9,14 @@ use crate::lab::timing::lockstep::cluster::Cluster;
 use crate::lab::timing::lockstep::faults::Fault;
 use crate::lab::timing::lockstep::with_image::{IMAGE_SPEC, PROGRAM, deploy_with_image};
 
-fn service(cluster: &Cluster, action: &str) {
+pub fn service(cluster: &Cluster, action: &str) {
     cluster.lab.bricklayer(&["service", action, SERVICE, &cluster.spec]).exits(0);
+}
+
+/// Runs the command with this word, as `status` has printed it.
+#[track_caller]
+pub fn run_hint(cluster: &Cluster, node: &str, status: &str, word: &str) {
+    cluster.lab.sh(node, status.split('`').skip(1).step_by(2).find(|it| it.contains(word)).expect("it is a command"));
 }
 
 #[track_caller]
@@ -101,10 +107,16 @@ fn unreadable_sectors(spec: &str) {
 
     Fault::BrickDies.cause(lab, standby);
     cluster.wait_for_record(active, active);
-    let rewrite = "dd if=/gldata00/target of=/gldata00/target bs=4k count=1 oflag=direct conv=notrunc,fsync";
-    lab.sh(active, rewrite);
+    assert!(target.overwrite(active, 1));
     assert!(target.damage(active, "unreadable", 1) && target.damage(standby, "unreadable", 2));
     Fault::BrickDies.repair(lab, standby);
+
+    // The stale replica lacks the last write to this block, so only the user may put its data there.
+    let status = await_status(&cluster, 2, "accept-older");
+    sleep(STEADY_TIME);
+    lab.sh(active, "! dd if=/gldata00/target of=/dev/null bs=4k skip=1 count=1 iflag=direct");
+    assert_eq!(lab.current_replica(active, "data00"), active);
+    run_hint(&cluster, active, &status, "accept-older");
     cluster.wait_until_current();
     await_status(&cluster, 0, "may be outdated");
     assert!(target.is_intact(active));
@@ -113,13 +125,13 @@ fn unreadable_sectors(spec: &str) {
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn unreadable_sectors_of_an_image_come_from_the_other_replica_also_during_a_resync() {
+fn unreadable_sectors_of_an_image_come_from_a_current_replica_and_from_a_stale_one_only_on_request() {
     unreadable_sectors(IMAGE_SPEC);
 }
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn unreadable_sectors_of_a_plain_volume_come_from_the_other_replica_also_during_a_resync() {
+fn unreadable_sectors_of_a_plain_volume_come_from_a_current_replica_and_from_a_stale_one_only_on_request() {
     unreadable_sectors(Cluster::SPEC);
 }
 

@@ -7,6 +7,7 @@ mod bad_disks;
 mod bench;
 mod compose;
 pub mod controls;
+mod damaged_images;
 mod database_benchmarks;
 mod debian_upgrade;
 mod dependencies;

@@ -200,6 +200,11 @@ pub const CASES: &[ActionCase] = &[
         "clears_dirty=true unclean=true",
         &["work add-blanks mend,7---- hand-over-dirty hand-over-blame sync", "? save step=cleared"],
     ),
+    case(
+        "clear",
+        "clears_dirty=false unmountable=true",
+        &["work request-image mend,7---- hand-over-blame sync", "? save step=cleared"],
+    ),
     case("clear", "clears_dirty=false step=synced", &["work hand-over-blame sync"]),
     case(
         "blame",

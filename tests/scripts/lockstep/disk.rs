@@ -78,6 +78,26 @@ fn only_a_replica_that_counts_as_current_is_down_with_a_gap() {
 }
 
 #[test]
+fn a_node_is_untouched_only_from_a_record_with_both_replicas_until_it_may_write() {
+    let commands = r#"mkdir -p "$volatile/defects" && has_guest=false current=me
+        show() { read_trial; printf '%s ' "$untouched"; }
+        leave() { holder=$1 client=$2; note_new_holder; }
+        leave both waiting; show; begin_trial; show
+        leave both mounted; show; leave both none; show; leave a@1 none; show; leave none none; show
+        leave both none; has_guest=true; show; has_guest=false; show
+        leave both none; : >"$volatile/defects/gaps"; show"#;
+    assert_eq!(run(&Sandbox::new(), commands), "true false false true false false false false false ");
+}
+
+#[test]
+fn older_data_is_accepted_only_for_the_defects_that_wait() {
+    let commands = r#"mkdir -p "$volatile/defects"; accept_older 2>/dev/null || echo refused
+        echo 'damaged,read.1 why' >"$volatile/undecided"; accept_older >/dev/null
+        cat "$volatile/accepted"; ls "$volatile/defects"; accept_older 2>/dev/null || echo refused"#;
+    assert_eq!(run(&Sandbox::new(), commands), "refused\ndamaged,read.1 why\ndamaged\nread.1\nrefused\n");
+}
+
+#[test]
 fn the_dirty_marks_of_a_crash_do_not_ask_for_a_second_resync() {
     let commands = format!(
         r#"bricks=$stored holder=both && mkdir -p "$stored/.glusterfs/indices/dirty/{ID}"

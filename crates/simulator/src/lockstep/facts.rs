@@ -49,6 +49,8 @@ impl LockstepState {
             mode: state.mode,
             // No simulated client leaks a lock.
             stuck: false,
+            // A simulated image mounts from each replica.
+            unmountable: false,
             overdue: world.clock_ms > state.paused_ms + LONGEST_PAUSE_MS,
             cooling: world.clock_ms < state.cool_until_ms,
             peer: membership,

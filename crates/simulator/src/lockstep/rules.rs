@@ -90,6 +90,8 @@ pub struct Facts {
     pub unclean: bool,
     pub detached: bool,
     pub restored: bool,
+    pub untouched: bool,
+    pub unmountable: bool,
     pub blamed: bool,
     pub ignored: bool,
     pub first: bool,
@@ -113,6 +115,7 @@ pub struct Facts {
     pub peer_unclean: bool,
     pub peer_detached: bool,
     pub peer_restored: bool,
+    pub peer_untouched: bool,
     pub peer_link: Link,
     pub peer_asks: bool,
 }
@@ -168,6 +171,7 @@ pub const RULES: &[Rule] = &[
     (Action::Yield, Facts::peer_starts_first_record),
     (Action::Yield, Facts::own_brick_is_worse),
     (Action::Yield, Facts::own_link_is_lost),
+    (Action::Yield, Facts::own_image_does_not_mount),
     (Action::Yield, Facts::is_asked_to_yield),
     (Action::Claim, Facts::peer_is_off),
     (Action::Fence, Facts::request_is_ignored),
@@ -309,6 +313,16 @@ impl Facts {
         self.may_yield() && self.peer_asks && !(self.first && self.needs_peer_to_yield())
     }
 
+    fn own_image_does_not_mount(&self) -> bool {
+        self.unmountable
+            && self.client == Phase::None
+            && if self.current == Current::Both {
+                self.may_yield() && self.peer_brick == Brick::Up
+            } else {
+                self.is_source() && self.untouched && self.peer_untouched && self.peer_sealed
+            }
+    }
+
     fn needs_peer_to_yield(&self) -> bool {
         if self.current == Current::None {
             return self.blames;
@@ -437,7 +451,7 @@ impl Facts {
     }
 
     fn may_seal(&self) -> bool {
-        (self.is_source() || self.is_sink())
+        ((self.is_source() && !self.unmountable) || self.is_sink())
             && self.source_step() == Step::Named
             && !self.sealed
             && !self.cooling

@@ -42,6 +42,8 @@ variables! {
     unclean: BOOLS,
     detached: BOOLS,
     restored: BOOLS,
+    untouched: BOOLS,
+    unmountable: BOOLS,
     blamed: BOOLS,
     ignored: BOOLS,
     first: BOOLS,
@@ -65,6 +67,7 @@ variables! {
     peer_unclean: BOOLS,
     peer_detached: BOOLS,
     peer_restored: BOOLS,
+    peer_untouched: BOOLS,
     peer_link: LINKS,
     peer_asks: BOOLS,
 }

@@ -72,6 +72,8 @@ pub(crate) struct ImageReport {
     /// The free bytes in the file system, if the service has it mounted here.
     pub(super) free: Option<u64>,
     pub(super) header: Option<ImageHeader>,
+    /// A block that each mount needs, and that has wrong contents on this brick, such as `superblock`.
+    pub(super) damaged: Option<String>,
     /// Whether the brick has other files than the image.
     pub(super) has_files: bool,
     pub(super) synced: SyncedFiles,
@@ -111,6 +113,7 @@ fn read_report(output: &Output) -> Result<ImageReport, ReadError> {
                 }
             }
             "shards" => report.reserved = field(value)?.map_or(0, |count: u64| count * SHARD_BYTES),
+            "damaged" => report.damaged = Some(value.to_owned()),
             "files" => report.has_files = true,
             "synced" => report.synced = if value == "all" { SyncedFiles::All } else { SyncedFiles::Shards },
             other => return Err(ReadError::Garbled(format!("unknown kind `{other}`"))),

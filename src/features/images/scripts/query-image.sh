@@ -18,7 +18,10 @@ if [ -n "$path" ] && blocks=$(stat -f -c '%a %S' -- "$path" 2>/dev/null); then
 fi
 
 if [ "$brick" = - ] || [ ! -d "$brick" ]; then exit; fi
-if [ -s "$disk" ]; then
+damaged=''
+if [ -e "$disk" ]; then damaged=$(/usr/local/lib/bricklayer/image damage "$brick" 2>/dev/null) || :; fi
+if [ -n "$damaged" ]; then line damaged "$damaged"; fi
+if [ -s "$disk" ] && [ "$damaged" != header ]; then
   line header "$(head -c 512 -- "$disk" | tr -d '\000')"
   line outline "$(head -c 4096 -- "$disk" | tail -c +513 | tr -d '\000')"
 fi

@@ -34,7 +34,7 @@ do_adopt() {
 
 end_resync() {
   blamed_run=- cool_until=0 doubts_ports=false was_stuck=false
-  rm -f -- "$volatile/problem" "$volatile/reason"
+  rm -f -- "$volatile/problem" "$volatile/reason" "$volatile/undecided" "$volatile/accepted"
 }
 
 # Pacemaker reports the result, as the fact `peer`. Whoever has turned its fencing off does not want this either.
@@ -65,7 +65,7 @@ do_reset() { reads_from=- && set_count 2 && set_reach both && unpause_clients &&
 do_grant() {
   if [ "$mode" = alone ]; then set_reach current && set_count 1; else do_reset; fi || return
   release_locks_of_peer
-  printf '%s\n' "$request" >"$volatile/granted"
+  begin_trial && printf '%s\n' "$request" >"$volatile/granted"
 }
 
 # If the service ran on a node that has lost power, this node's bricks would keep its locks until TCP gives up.
@@ -113,6 +113,7 @@ do_clear() {
     return
   fi
   set -- "mend,$epoch-$run-$noted_run" "$@"
+  if $unmountable; then set -- request-image "$@"; fi
   if $unclean; then set -- add-blanks "$@"; fi
   work "$@" && step=cleared
 }
@@ -143,4 +144,6 @@ do_heal() { work sync && finish_healer && step=healing; }
 # An empty index is no proof, because the disk may have been full for a moment.
 do_healed() { work recheck && read_bricks && [ "$brick" != down ] && ! $blames && step=healed; }
 # The brick may have logged an error of the last writes only a moment ago.
-do_sync() { work remove-listing require-shards sync && read_bricks && [ "$brick" = up ] && step=synced; }
+do_sync() {
+  work remove-listing require-shards sync && read_bricks && [ "$brick" = up ] && forget_unmountable && step=synced
+}

@@ -3,6 +3,7 @@
 #
 # lockstep run VOLUME NODE HOST PEER PEER_HOST FIRST MOUNT_POINT   runs the protocol. A HOST has a node's bricks.
 # lockstep recover VOLUME   declares this node's replica the only current one. This can give up acknowledged writes.
+# lockstep accept-older VOLUME   fills the blocks that this node has lost with the older data of the stale replica.
 # lockstep remove VOLUME    removes the unit of a stopped daemon, and all that the daemon has left.
 # lockstep stopped VOLUME   notes that the bricks have stopped cleanly.
 # lockstep starting VOLUME  reads and removes that note.
@@ -134,7 +135,7 @@ run_protocol() {
   next_check=0 quick_until=0 woken=false permanent_for='' next_beat=0 asking_since=0 trim_at=0
   probed_at=0 probed_for='' announce_at=0 rewound=false has_lost_disk=false was_member=false old_fencing=''
   proposal=- peer_proposal=- confirmation=- syncer='' syncing_for=- propose_at=0 behind=false peer_behind=false
-  brick_pids='' calm=false doubts_ports=false checkpoints=false indexed=false was_failing=false
+  brick_pids='' unmountable=false calm=false doubts_ports=false checkpoints=false indexed=false was_failing=false
   hold_runtime
   mkdir -p -- "$volatile/defects" && forget_healer || exit
   trap wake USR1
@@ -197,12 +198,13 @@ read -r boot </proc/sys/kernel/random/boot_id
 case $#-${1-} in
   8-run) locate "$2" && shift 2 && run_protocol "$@" ;;
   2-recover) locate "$2" && recover ;;
+  2-accept-older) locate "$2" && accept_older ;;
   2-remove) locate "$2" && remove ;;
   2-stopped) locate "$2" && mark_clean_stop ;;
   2-starting) locate "$2" && use_clean_markers ;;
   *)
     echo 'usage: lockstep run VOLUME NODE HOST PEER PEER_HOST FIRST MOUNT_POINT' >&2
-    echo '       lockstep recover|remove|stopped|starting VOLUME' >&2
+    echo '       lockstep recover|accept-older|remove|stopped|starting VOLUME' >&2
     exit 2
     ;;
 esac

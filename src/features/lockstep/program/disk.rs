@@ -13,6 +13,10 @@ pub struct DiskHealth {
     pub last_loss: Option<DiskEvent>,
     /// The repairs that are due.
     pub defects: Vec<Defect>,
+    /// Whether the image has failed to mount from this replica.
+    pub is_unmountable: bool,
+    /// Whether nothing on this node has written to the volume since both replicas were current.
+    pub is_untouched: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,6 +30,8 @@ pub struct DiskEvent {
 pub struct Defect {
     /// Whether the image lacks shards.
     pub is_gap: bool,
+    /// Whether the user must choose between a lost block and older data.
+    pub is_undecided: bool,
     /// Why the last attempt to repair it has failed.
     pub obstacle: Option<String>,
 }
@@ -38,10 +44,12 @@ impl DiskHealth {
             match kind {
                 "disk" => health.last_error = DiskEvent::parse(value),
                 "loss" => health.last_loss = DiskEvent::parse(value),
+                "unmountable" => health.is_unmountable = true,
+                "untouched" => health.is_untouched = true,
                 "defect" => {
                     let (name, obstacle) = value.split_once(' ').unwrap_or((value, ""));
                     let obstacle = (!obstacle.is_empty()).then(|| obstacle.to_owned());
-                    health.defects.push(Defect { is_gap: name == "gaps", obstacle });
+                    health.defects.push(Defect { is_gap: name == "gaps", is_undecided: name == "undecided", obstacle });
                 }
                 _ => {}
             }

@@ -8,6 +8,7 @@
 #   other               it has failed elsewhere, or has lost a write to an unknown file
 #   other.ID            it cannot read the header of the image, without which no resync can end
 #   gaps                the image lacks shards
+#   damaged             a block that each mount of the image needs has wrong contents
 #   dead                blocks that take no write have been set aside
 # shellcheck disable=SC2034,SC2154
 
@@ -122,6 +123,7 @@ take_defects() {
       read.*) note_error 'could not read a sector' ;;
       write.*) take_write_error 'has refused a write' ;;
       other*) take_write_error 'has had an I/O error' ;;
+      damaged) note_error 'has returned damaged data' ;;
       gaps) note_error 'has lost shards of the image'; doubt_disk ;;
     esac
     echo taken >"$file"
@@ -150,6 +152,7 @@ check_disk_rarely() {
   if [ "$now_ms" -ge "$disk_check_at" ]; then
     disk_check_at=$((now_ms + 60000))
     (reserve_logs &)
+    if counts_as_current && [ -d "$bricks/.bricklayer-image" ]; then (exec_tasks check-key-blocks &); fi
     keep_indexed
   elif $checkpoints && ! $indexed; then
     keep_indexed

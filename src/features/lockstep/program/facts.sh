@@ -165,5 +165,6 @@ gather_facts() {
   read_names
   read_progress
   read_guest
+  read_trial
   note_pace "$((now_ms - facts_began))"
 }

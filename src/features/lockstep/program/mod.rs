@@ -44,6 +44,7 @@ pub const SCRIPT: &str = concat!(
     include_str!("repairs.sh"),
     include_str!("indexed.sh"),
     include_str!("guest.sh"),
+    include_str!("trial.sh"),
     include_str!("healer.sh"),
     include_str!("peer.sh"),
     include_str!("witness.sh"),

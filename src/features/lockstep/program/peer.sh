@@ -63,10 +63,11 @@ CIB
   esac
   if [ "$peer" != member ]; then peer_report=-,-,0,none,0,down,start,false,false,false,false; fi
   IFS=, read -r peer_run peer_echo peer_epoch peer_holder peer_since peer_brick peer_step peer_sealed peer_unclean \
-    peer_asks peer_detached _ _ peer_rejects peer_behind peer_indexed _ <<REPORT
+    peer_asks peer_detached _ _ peer_rejects peer_behind peer_indexed peer_untouched _ <<REPORT
 $peer_report
 REPORT
   peer_replica=$peer_name@${peer_run%%.*} peer_indexed=${peer_indexed:-false}
+  peer_untouched=${peer_untouched:-false}
   greeted=false heard=false restored=false peer_restored=false rejects=-
   if [ "$peer_run" = "$noted_run" ]; then greeted=true; fi
   if [ "$peer_echo" = "$run" ]; then heard=true; fi

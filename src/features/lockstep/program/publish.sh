@@ -6,7 +6,7 @@ publish() {
   if [ -z "$started" ] || [ -z "$replica" ]; then return; fi
   report=$run,$noted_run,$epoch,$holder,$since,$brick,$step,$sealed,$unclean,$asks,$detached
   # The twelfth field is unused.
-  report=$report,false,$doubts,$rejects,$behind,$indexed
+  report=$report,false,$doubts,$rejects,$behind,$indexed,$untouched
   open=0
   if $gate; then open=1; fi
   if [ "$report" != "$published_report" ]; then set_attribute "lockstep-$volume" "$report"; fi

@@ -19,6 +19,11 @@ for name in disk loss; do
     printf '%s\t%s %s %s\n' "$name" "$time" "$(($(date +%s) - time))" "$line"
   fi
 done
+if [ -e "/var/lib/bricklayer/lockstep/$1/unmountable" ]; then printf 'unmountable\t-\n'; fi
+if [ -e "$volatile/untouched" ]; then printf 'untouched\t-\n'; fi
+if { read -r _ line <"$volatile/undecided"; } 2>/dev/null && [ -n "$line" ]; then
+  printf 'defect\tundecided %s\n' "$line"
+fi
 for file in "$volatile"/defects/*; do
   [ -e "$file" ] || continue
   line=''

@@ -13,6 +13,8 @@
 #   unclean   whether this replica may differ from the other one in writes that were never acknowledged
 #   indexed   whether this brick's indices list each shard of an image that may differ, also after a power cut
 #   detached  whether no client of this node can write to the outdated brick
+#   untouched whether no program on this node has written to the volume since its record last named both replicas
+#   unmountable whether the image has failed to mount from this replica
 #   restored  whether the other node has seen a later generation of this replica, as after a return to a snapshot
 #   blamed    whether this node has compared the replicas since the peer's Pacemaker started, in this resync
 #   checkpoint  this node's checkpoint: none, common (with the peer's replica) or foreign (with an earlier one)
@@ -68,6 +70,7 @@ decide() {
   when yield peer_starts_first_record
   when yield own_brick_is_worse
   when yield own_link_is_lost
+  when yield own_image_does_not_mount
   when yield is_asked_to_yield
   when claim peer_is_off
   when fence request_is_ignored
@@ -173,6 +176,13 @@ own_brick_is_worse() { may_yield && [ "$brick" != up ] && { [ "$brick" = down ] 
 own_link_is_lost() { may_yield && is_writer && [ "$link" != ok ] && [ "$peer_link" = ok ]; }
 is_asked_to_yield() { may_yield && $peer_asks && ! { $first && needs_peer_to_yield; }; }
 
+# The only current replica can yield too, if neither node has written alone, and the peer has promised not to begin.
+own_image_does_not_mount() {
+  $unmountable && [ "$client" = none ] || return
+  if [ "$current" = both ]; then may_yield && [ "$peer_brick" = up ]; return; fi
+  is_source && $untouched && $peer_untouched && $peer_sealed
+}
+
 needs_peer_to_yield() {
   if [ "$current" = none ]; then $blames; return; fi
   are_both_current && agree && [ "$brick" != down ] && ! own_brick_is_worse && ! own_link_is_lost || return
@@ -236,7 +246,9 @@ has_own_marks() {
 peer_has_cleared() { is_source && [ "$step" = start ] && [ "$peer_step" != start ] && [ "$brick" != down ]; }
 names_are_nearly_healed() { is_source && [ "$step" = naming ] && [ "$names" != many ]; }
 
+# The data of an image is copied only after both promises.
 may_seal() {
+  if is_source && $unmountable; then return 1; fi
   { is_source || is_sink; } && source_is_at named && ! $sealed && ! $cooling &&
     { [ "$client" = none ] || [ "$client" = mounted ]; }
 }

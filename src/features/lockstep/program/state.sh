@@ -55,7 +55,10 @@ write_record() {
   cancel_job
   step=start
   save_state || return
-  if [ "$2" != "$holder" ]; then since=${3:-$(date +%s)}; fi
+  if [ "$2" != "$holder" ]; then
+    note_new_holder || return
+    since=${3:-$(date +%s)}
+  fi
   store "$stored/record" "1 $1 $2 $since"
 }
 
@@ -77,7 +80,7 @@ update_identity() {
 renew_identity() {
   read -r uuid </proc/sys/kernel/random/uuid
   unclean=true sealed_epoch=-
-  drop_checkpoint 'its replica was replaced' && forget_indexed || return
+  drop_checkpoint 'its replica was replaced' && forget_indexed && forget_unmountable || return
   save_state && rm -f -- "$stored/record" && sync_stored && store "$stored/identity" "$me@${uuid%%-*} $1" &&
     load_identity
 }

@@ -89,7 +89,11 @@ fn an_io_error_restarts_the_service_on_a_checked_file_system_and_damage_keeps_it
     lab.bricklayer(&["service", "enable", SERVICE, "--timeout", "90s", &cluster.spec]);
     assert_eq!(lab.owner(active, SERVICE), None);
     lab.bricklayer(&["service", "disable", SERVICE, &cluster.spec]).exits(0);
-    lab.sh(active, &format!("{PROGRAM} repair data00 && {PROGRAM} check data00"));
+    // Each node has yielded after its failed start, so either one can have the current replica.
+    let repair = format!("{PROGRAM} repair data00");
+    wait_for("a node repairs the image", || [active, standby].iter().any(|node| lab.succeeds(node, &repair)));
+    cluster.wait_until_resynced();
+    lab.sh(active, &format!("{PROGRAM} check data00"));
 }
 
 #[test]
