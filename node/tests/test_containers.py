@@ -10,7 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 from unittest import mock
 
-from bricklayer_node.containers import firewall, networks, podman, settings, storage
+from bricklayer_node.containers import firewall, launch, networks, podman, settings, storage
 from bricklayer_node.containers.application import outdated, with_images
 from bricklayer_node.containers.jobs import JobRecord
 
@@ -65,13 +65,13 @@ class Jobs(InFolder):
 
 
 class Copies(InFolder):
-    def prepare(self, files):
+    def prepare(self, files, executables=None):
         volumes = {"/conf": {"kind": "copy", "source": "project/conf", "read_only": False}}
         encoded = {f"conf/{name}": base64.b64encode(it).decode() for name, it in files.items()}
         with mock.patch("os.chown"), contextlib.redirect_stdout(io.StringIO()):
             uses = storage.uses(definition("web", volumes=volumes, files=encoded), IMAGE)
             (self.folder / "compose").mkdir(exist_ok=True)
-            storage.Storage(str(self.folder)).copy(uses)
+            storage.Storage(str(self.folder)).copy(uses, {} if executables is None else {"web": executables})
         return self.folder / "compose/project/conf"
 
     def test_the_change_of_a_program_stays_until_the_user_edits_the_file_and_is_then_kept(self):
@@ -84,6 +84,31 @@ class Copies(InFolder):
         self.assertEqual((conf / "a").read_text(), "second")
         kept = [it.read_text() for it in self.folder.glob("compose/replaced/*/project/conf/*")]
         self.assertCountEqual(kept, ["of the program", "old"])
+
+    def test_a_copy_is_executable_if_the_file_of_the_user_is(self):
+        def executable(files, names):
+            conf = self.prepare(files, names and [f"conf/{it}" for it in names])
+            return {it.name for it in conf.iterdir() if it.stat().st_mode & 0o111}
+
+        files = {"sourced": b"#!/bin/sh", "program": b"true"}
+        self.assertEqual(executable(files, ["program"]), {"program"})
+        self.assertEqual(executable(files, ["sourced"]), {"sourced"})
+
+    def test_a_script_that_an_earlier_release_has_made_executable_stays_so(self):
+        conf = self.prepare({"start": b"#!/bin/sh"})
+        (self.folder / "compose/modes.json").unlink()
+        self.prepare({"start": b"#!/bin/sh"}, [])
+        self.assertTrue((conf / "start").stat().st_mode & 0o100)
+
+    def test_a_container_does_not_start_without_a_path_of_the_node(self):
+        def options(source):
+            volumes = {"/a": {"kind": "host", "source": source, "read_only": True}}
+            start = launch.Launch(None, definition("web", volumes=volumes), IMAGE, [], [], None)
+            with mock.patch("os.path.exists", return_value=False):
+                return list(start.volume_options(self.folder))
+
+        self.assertEqual(options("/etc/timezone"), [])
+        self.assertRaisesRegex(OSError, "/mnt/media does not exist", options, "/mnt/media")
 
     def test_no_copy_follows_a_link_of_a_container(self):
         conf, outside = self.prepare({"a": b"first"}), self.folder / "outside"

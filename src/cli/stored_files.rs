@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use tempfile::NamedTempFile;
 
 use super::CliError;
+use crate::desired::resources::application::{MODE_MARKS, is_executable};
 use crate::desired::{self, Spec, TransportSpec};
 use crate::model::{KEPT_SECRETS, SecretRef, StoredFiles};
 use crate::spec::{self, SpecFolder};
@@ -69,11 +70,19 @@ impl Checkout {
             }
         }
         let sources = spec.compose_files();
-        files.extend(sources.iter().map(|(path, bytes)| (folder.join(path), bytes.to_vec())));
+        files.extend(
+            sources
+                .iter()
+                .filter(|(path, _)| !path.starts_with(MODE_MARKS))
+                .map(|(path, bytes)| (folder.join(path), bytes.to_vec())),
+        );
         files.push((file.to_owned(), spec.written.0.whole().into()));
-        files.retain(|(path, bytes)| fs::read(path).ok().as_ref() != Some(bytes));
         let local = spec::in_folder("", spec.written.0.whole().into(), SpecFolder::of(file)).spec;
-        let surplus = local.iter().flat_map(|it| it.compose_files().into_keys()).filter(|it| !sources.contains_key(it));
+        let local = local.map(|it| it.compose_files()).unwrap_or_default();
+        let other_mode = local.keys().filter(|it| is_executable(&local, it) != is_executable(&sources, it));
+        let other_mode: BTreeSet<PathBuf> = other_mode.map(|it| folder.join(it)).collect();
+        files.retain(|(path, bytes)| fs::read(path).ok().as_ref() != Some(bytes) || other_mode.contains(path));
+        let surplus = local.keys().filter(|it| !sources.contains_key(*it));
         let surplus = surplus.map(|it| folder.join(it)).filter(|it| it.exists()).collect();
         Ok(Self { spec, files, surplus, missing, file: file.to_owned() })
     }
@@ -102,20 +111,24 @@ impl Checkout {
     pub(super) fn write(&self) -> Result<Vec<PathBuf>, CliError> {
         let failed = |path: &Path, error| CliError::new(format!("cannot write {}: {error}", path.display()));
         let moved = self.surplus.iter().map(|path| move_aside(path).map_err(|error| failed(path, error)));
-        let written = self
-            .files
-            .iter()
-            .map(|(path, bytes)| write(path, bytes, *path != self.file).map_err(|error| failed(path, error)));
+        let (folder, sources) = (self.file.with_file_name(""), self.spec.compose_files());
+        let mode = |path: &Path| match path.strip_prefix(&folder) {
+            _ if path == self.file => 0o644,
+            Ok(stored) if is_executable(&sources, stored) => 0o700,
+            _ => 0o600,
+        };
+        let written =
+            self.files.iter().map(|(path, bytes)| write(path, bytes, mode(path)).map_err(|error| failed(path, error)));
         moved.chain(written).filter_map(Result::transpose).collect()
     }
 }
 
-fn write(path: &Path, bytes: &[u8], is_secret: bool) -> io::Result<Option<PathBuf>> {
+fn write(path: &Path, bytes: &[u8], mode: u32) -> io::Result<Option<PathBuf>> {
     let folder = path.parent().filter(|it| !it.as_os_str().is_empty()).unwrap_or(Path::new("."));
     DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
     let mut file = NamedTempFile::new_in(folder)?;
     file.write_all(bytes)?;
-    file.as_file().set_permissions(Permissions::from_mode(if is_secret { 0o600 } else { 0o644 }))?;
+    file.as_file().set_permissions(Permissions::from_mode(mode))?;
     file.as_file().sync_all()?;
     let earlier = move_aside(path)?;
     file.persist_noclobber(path)?;

@@ -193,7 +193,13 @@ impl Roles for StateRoles {
             containers::images::state::other_image,
             neighbours::ports::taken,
         ],
-        stages: &[migration::stage::apply, images::state::stage, database_storage::stage, tls::default::stage],
+        stages: &[
+            migration::stage::apply,
+            images::state::stage,
+            database_storage::stage,
+            tls::default::stage,
+            containers::mariadb::stage,
+        ],
     };
 }
 
@@ -227,6 +233,7 @@ impl Roles for PlanRoles {
             &verify::planner::VerifyTimers,
             &program_files::activation::assess,
             &containers::compose::update::assess,
+            &containers::leftovers::assess,
             &HealthChecks,
             &Notifications,
         ],
@@ -245,6 +252,7 @@ impl Roles for PlanRoles {
             &Images,
             &Accounts,
             &FilesOfPrograms,
+            &Containers,
         ],
         node_checks: &[&postgresql::Servers, &Ipv6],
         install_order: &[&postgresql::Servers],

@@ -98,6 +98,7 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
             _,
         )
         | ("sbd", ["restart"])
+        | ("/usr/local/lib/bricklayer/containers", ["update", _])
         | ("crm_resource", ["--restart", ..])
         | ("crm_attribute", [.., "--update", _]) => Risk::Disruptive,
         ("systemctl", ["disable", "--now", "--", units @ ..] | ["disable", "--now", units @ ..])

@@ -1,6 +1,7 @@
 //! A Compose application on a simulated cluster.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
 
 use super::Folder;
 use crate::binary::stdout_on_one_line;
@@ -68,6 +69,16 @@ fn each_edit_shows_in_the_plan_without_its_values_and_an_earlier_version_comes_b
     assert!(!plan.contains("db:"), "{plan}");
     assert_shows(plan, &["cache: new", "web: files site.conf", "pull docker.io/library/redis:latest"]);
     run("apply --yes --allow disruptive", 0);
+
+    let script = folder.0.path().join("site.conf");
+    fs::set_permissions(&script, fs::Permissions::from_mode(0o700)).unwrap();
+    assert_shows(run("plan", 2), &["web: file modes"]);
+    run("apply --yes --allow disruptive", 0);
+    let mode = || fs::metadata(&script).unwrap().permissions().mode() & 0o777;
+    run("spec restore --to 3", 0);
+    assert_eq!(mode(), 0o600);
+    run("spec restore --to 4", 0);
+    assert_eq!(mode(), 0o700);
 
     run("spec restore --to 1", 0);
     let read = |name: &str| fs::read_to_string(folder.0.path().join(name)).ok();

@@ -141,6 +141,7 @@ fn program_fake(name: &str) -> Option<Fake> {
         "list-container-images" => programs::containers::list,
         "pull-container-image" => programs::containers::pull,
         "query-application" => programs::containers::query_application,
+        "query-container-files" => programs::containers::query_files,
         "query-forwarding" => programs::containers::query_forwarding,
         programs::containers::PROGRAM => programs::containers::update,
         "query-mariadb-data" => programs::mariadb::query_data,

@@ -21,9 +21,9 @@ from .storage import Storage, declared_volumes, uses
 STOP_SECONDS = 80
 
 
-def outdated(old: dict[str, Definition], new: dict[str, Definition]) -> set[str]:
+def outdated(old: dict[str, Definition], new: dict[str, Definition], others: Collection[str] = ()) -> set[str]:
     """The containers that have changed, those that restart with them, and the jobs that they wait for."""
-    names = {it for it in old.keys() | new.keys() if old.get(it) != new.get(it)}
+    names = {it for it in old.keys() | new.keys() if old.get(it) != new.get(it) or it in others}
     links = [(it.name, other, link) for it in new.values() for other, link in it.depends_on.items()]
     while followers := {name for name, other, link in links if link["restart"] and other in names} - names:
         names |= followers
@@ -43,7 +43,7 @@ def with_images(container: Definition, all: dict[str, Definition], images: dict[
 class Application:
     def __init__(self, site: Site) -> None:
         self.site = site
-        self.settings = Settings("", {}, [])
+        self.settings = Settings("", {}, [], {})
         self.containers: dict[str, Container] = {}
         self.addresses = networks.Addresses(site.service)
         self.lock = threading.Lock()
@@ -58,7 +58,8 @@ class Application:
             by_name = podman.inspect(it.image for it in new.containers.values())
             images = {name: by_name[it.image] for name, it in new.containers.items()}
             wanted = {name: with_images(it, new.containers, images) for name, it in new.containers.items()}
-            changed = outdated({name: it.definition for name, it in self.containers.items()}, wanted)
+            new_modes = [name for name, it in self.settings.executables.items() if new.executables.get(name, it) != it]
+            changed = outdated({name: it.definition for name, it in self.containers.items()}, wanted, new_modes)
             firewall.install()
             if not self.containers:
                 self.keep(new)
@@ -72,7 +73,7 @@ class Application:
                 self.keep(self.settings.without(changed))
             self.stop(changed)
             # A program can write its files while it stops.
-            storage.copy(volumes)
+            storage.copy(volumes, new.executables)
             attachments = self.addresses.attach(wanted)
             for name in sorted(changed & wanted.keys()):
                 neighbours = [it for other, all in attachments.items() if other != name for it in all]

@@ -24,6 +24,8 @@ from .storage import Storage, uses
 CGROUPS = Path("/sys/fs/cgroup")
 # Podman reads no longer line from a file with variables.
 LONGEST_LINE = 60_000
+# A container works without these. `application.rs` has the same list.
+SYSTEM_PATHS = ("/etc/localtime", "/etc/timezone", "/lib/modules")
 
 
 def leave_unit_group() -> Path | None:
@@ -121,10 +123,10 @@ class Launch(NamedTuple):
     def volume_options(self, folder: Path) -> Iterator[str]:
         storage = Storage(self.definition.storage)
         for use in uses(self.definition, self.image):
-            if use.kind == "host" and use.read_only and not os.path.exists(use.source):
-                print(f"{self.definition.name} starts without {use.source}, which this node lacks")
-            else:
+            if use.kind != "host" or os.path.exists(use.source):
                 yield f"--volume={storage.source(use)}:{use.target}{':ro' if use.read_only else ''}"
+            elif use.source not in SYSTEM_PATHS:
+                raise OSError(f"{use.source} does not exist on this node: provide it, or remove it from `volumes`")
         for target, options in self.definition.tmpfs.items():
             yield f"--tmpfs={target}{':' if options else ''}{','.join(options)}"
         yield from (f"--tmpfs={it}:exec" for it in self.missing_working_dir())

@@ -46,6 +46,8 @@ class Settings(NamedTuple):
     text: str
     containers: dict[str, Definition]
     secrets: list[str]
+    # The executable ones among the `files` of each container. Settings of earlier releases do not have this.
+    executables: dict[str, list[str]]
 
     def without(self, names: Collection[str]) -> Settings:
         lines = (f"{it}\n" for it in self.text.split("\n")[:-1] if it.partition("\t")[0] not in names)
@@ -71,4 +73,5 @@ def parse(service: str, text: str) -> Settings:
     if not is_known:
         restart = f"bricklayer service restart {service}"
         raise OSError(f"an earlier version of bricklayer still runs the application: run `{restart}`")
-    return Settings(text, {name: Definition(name, **it) for name, it in fields.items()}, common["secrets"])
+    containers = {name: Definition(name, **it) for name, it in fields.items()}
+    return Settings(text, containers, common["secrets"], common.get("executable", {}))

@@ -59,6 +59,16 @@ def copies(all: list[Use]) -> dict[str, bytes]:
     return {path: base64.b64decode(text) for path, text in texts.items()}
 
 
+def executable_bits(all: list[Use], executables: dict[str, list[str]]) -> dict[str, bool]:
+    """Whether each copy is executable. In the settings of earlier releases, that is each file that begins with `#!`."""
+    containers = {it.container.name: it.container for it in all}
+    return {
+        f"project/{path}": path in executables[name] if name in executables else base64.b64decode(text[:4])[:2] == b"#!"
+        for name, container in containers.items()
+        for path, text in container.files.items()
+    }
+
+
 def digest(content: bytes) -> str:
     return hashlib.sha256(content).hexdigest()
 
@@ -68,6 +78,8 @@ class Storage:
         self.root = Path(mount).resolve() / "compose"
         # The checksum of each copy, as it was written.
         self.record = self.root / "copies.json"
+        # Whether the user's file was executable then.
+        self.modes = self.root / "modes.json"
 
     def source(self, use: Use) -> Path:
         path = Path(use.source) if use.kind == "host" else self.root / use.source
@@ -123,25 +135,40 @@ class Storage:
                 stack.callback(os.close, folder)
             yield folder
 
-    def copy(self, all: list[Use]) -> None:
+    def copy(self, all: list[Use], executables: dict[str, list[str]]) -> None:
         """Writes a file only if the user has changed it, so that the changes of a container stay until then."""
         files, old, sources = copies(all), read_json(self.record), {it.source for it in all}
         with_copies = [it for it in all if it.kind == "copy"]
         new = {**old, **{path: digest(content) for path, content in files.items()}}
+        modes = executable_bits(all, executables)
         for path, content in files.items():
             if old.get(path) != new[path] or (path in sources and not os.path.lexists(self.root / path)):
                 users = [it for it in with_copies if PurePosixPath(path).is_relative_to(it.source)]
-                self.replace(path, content, old.get(path), users)
+                self.replace(path, content, old.get(path), users, 0o755 if modes[path] else 0o644)
         for path in old.keys() - files.keys():
             if any(PurePosixPath(path).is_relative_to(it.source) for it in with_copies):
-                self.replace(path, None, new.pop(path), [])
+                self.replace(path, None, new.pop(path), [], 0)
         if new != old:
             replace_file(self.record, json.dumps(new), 0o600)
+        self.follow_modes(files, modes)
 
-    def replace(self, path: str, content: bytes | None, copied: str | None, users: list[Use]) -> None:
+    def follow_modes(self, files: dict[str, bytes], modes: dict[str, bool]) -> None:
+        """Repeats a `chmod` of the user. A script that an earlier release has made executable stays so."""
+        old = read_json(self.modes)
+        for path, is_executable in modes.items():
+            if old.get(path, is_executable and files[path][:2] == b"#!") != is_executable:
+                with self.parent(path, ROOT) as folder, suppress(FileNotFoundError):
+                    name = path.rpartition("/")[2]
+                    mode = os.stat(name, dir_fd=folder, follow_symlinks=False).st_mode
+                    if stat.S_ISREG(mode):
+                        with open(name, "rb", opener=partial(open_plain, folder)) as file:
+                            os.chmod(file.fileno(), mode & 0o666 | ((mode & 0o444) >> 2 if is_executable else 0))
+                            os.fsync(file.fileno())
+        if modes != old:
+            replace_file(self.modes, json.dumps(modes), 0o600)
+
+    def replace(self, path: str, content: bytes | None, copied: str | None, users: list[Use], mode: int) -> None:
         """`copied` is the checksum of the earlier copy. Anything else, and a removed copy, go to `replaced`."""
-        # A stored spec has no modes.
-        mode = 0o755 if content and content[:2] == b"#!" else 0o644
         name, draft, ids = path.rpartition("/")[2], self.root / ".copy", owner(users)
         with self.parent(path, ids) as folder:
             with suppress(FileNotFoundError):

@@ -5,11 +5,33 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
+use std::path::Path;
 use std::sync::Arc;
 
 use serde::Serialize;
 
 use crate::model::{FileContents, SpecPath};
+
+/// Many files mount these paths of the node without `:ro`. A container works without them, and Debian 13 has no
+/// `/etc/timezone`. `launch.py` has the same list.
+pub(crate) const SYSTEM_PATHS: [&str; 3] = ["/etc/localtime", "/etc/timezone", "/lib/modules"];
+
+/// A file of a stored spec is executable if it begins with `#!`. An entry for it in this folder reverses that.
+pub(crate) const MODE_MARKS: &str = ".modes";
+
+pub(crate) fn is_executable(stored: &FileContents, path: &Path) -> bool {
+    stored.get(path).is_some_and(|it| it.starts_with(b"#!")) != stored.contains_key(&Path::new(MODE_MARKS).join(path))
+}
+
+/// A folder on the storage to suggest for a path outside of it. Two paths must never get the same one.
+pub(crate) fn relative_twin(path: &str) -> String {
+    let names = path.split('/').filter(|it| !["", "."].contains(it)).map(|name| match name {
+        ".." => "parent",
+        "~" => "home",
+        _ => name,
+    });
+    format!("./host/{}", names.collect::<Vec<_>>().join("/").replace(':', "-"))
+}
 
 #[derive(Default, PartialEq, Eq)]
 pub(crate) struct Application {
@@ -50,6 +72,9 @@ pub(crate) struct AppContainer {
     /// The files beside the Compose file that `volumes` name, by their relative path.
     #[serde(skip)]
     pub(crate) files: BTreeMap<String, Arc<[u8]>>,
+    /// Those of `files` that are executable.
+    #[serde(skip)]
+    pub(crate) executables: BTreeSet<String>,
     /// Its `secrets` and `configs`, by their path in the container.
     pub(crate) secrets: BTreeMap<String, AppSecret>,
     /// `host`, `none` or `service:NAME`, in place of `networks`.

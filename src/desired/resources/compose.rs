@@ -46,6 +46,13 @@ pub struct Compose {
     /// A reference to the file that `podman login --authfile` writes, for private registries: `{file: ./auth.json}`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub login: Option<SecretRef>,
+    /// `false` leaves MariaDB in a container without `innodb_log_file_buffering=ON`, so that a power cut can corrupt its
+    /// tables. The default is `true`.
+    #[serde(default, skip_serializing)]
+    pub mariadb_defaults: Option<bool>,
+    /// Whether the nodes still have it without that setting.
+    #[serde(skip)]
+    pub(crate) lacks_mariadb_defaults: bool,
     /// The id of the resource in Pacemaker. By default, it follows from the name of the service: `service01-compose`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub id: Option<ResourceId>,

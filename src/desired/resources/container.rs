@@ -47,11 +47,12 @@ pub struct Container {
     /// on each `ip` that the service lists before the container, or else only on 127.0.0.1.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub ports: Vec<String>,
-    /// The directories of the container, as `PATH:CONTAINER_PATH[:ro]`. Without `:ro`, PATH must be in a mount of the
-    /// service, and is created if it is missing.
+    /// The directories of the container, as `PATH:CONTAINER_PATH[:ro]`. Without `:ro`, PATH must be in a mount that the
+    /// service uses, and is created if it is missing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub volumes: Vec<String>,
     /// Environment variables: `{TZ: Europe/Berlin}`. A list of `NAME=VALUE` also works. `$` has no special meaning.
+    /// No plan shows the values, and only root can read them on the nodes.
     #[serde(default, deserialize_with = "variables::deserialize", skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(schema_with = "variables::schema")]
     pub environment: BTreeMap<VariableName, String>,
@@ -77,6 +78,13 @@ pub struct Container {
     /// while bricks are added or files move. By default, bricklayer recognises the well-known databases by their names.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub database: Option<bool>,
+    /// `false` leaves MariaDB in a container without `innodb_log_file_buffering=ON`, so that a power cut can corrupt its
+    /// tables. The default is `true`.
+    #[serde(default, skip_serializing)]
+    pub mariadb_defaults: Option<bool>,
+    /// Whether the nodes still have it without that setting.
+    #[serde(skip)]
+    pub(crate) lacks_mariadb_defaults: bool,
     /// The id of the resource in Pacemaker. By default, it follows from the names of the service and of the container:
     /// `service01-site`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -182,6 +190,7 @@ impl ResourceType for Container {
 
     fn forget_secrets(&mut self) {
         self.login = None;
+        self.environment.clear();
         self.secrets.clear();
         self.files.clear();
     }

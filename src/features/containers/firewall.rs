@@ -5,13 +5,11 @@
 
 use std::collections::BTreeSet;
 
-use super::{Containers, mappings};
+use super::mappings;
 use crate::desired::rules::services::ServiceResource;
 use crate::desired::{Exception, Resource};
 use crate::model::{Command, Findings, NodeName, Output, Program, Query, Script, ServiceName, script};
 use crate::observed::PlanContext;
-use crate::observed::pacemaker::PacemakerState;
-use crate::report::roles::Problems;
 use crate::tools::{rows, succeeded};
 
 const QUERY: Script = script!("query-forwarding", "query-forwarding.sh");
@@ -74,19 +72,4 @@ pub(super) fn warn(cx: &PlanContext<'_>, findings: &mut Findings) {
 pub(super) fn closed(cx: &PlanContext<'_>, service: &ServiceName, node: &NodeName) -> BTreeSet<String> {
     let own = mappings::with_containers(cx.spec).filter(|it| it.service_name == service);
     own.flat_map(|entry| obstacles(cx, &entry, node)).map(|(message, hint)| format!("{message}: {hint}")).collect()
-}
-
-impl Problems for Containers {
-    fn problems(&self, cx: &PlanContext<'_>) -> Vec<String> {
-        let of_resource = |entry: ServiceResource<'_>| {
-            let node = PacemakerState::observed(cx).known()?.node_running(cx.spec, &entry.id())?;
-            Some(closed(cx, entry.service_name, node))
-        };
-        mappings::with_containers(cx.spec)
-            .filter_map(of_resource)
-            .flatten()
-            .collect::<BTreeSet<_>>()
-            .into_iter()
-            .collect()
-    }
 }

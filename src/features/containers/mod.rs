@@ -4,8 +4,13 @@ pub(crate) mod access;
 pub(super) mod compose;
 mod firewall;
 pub(super) mod images;
+pub(super) mod leftovers;
 pub(super) mod mappings;
+pub(super) mod mariadb;
+mod obstacles;
 mod rules;
+mod sources;
+mod status;
 mod takeover;
 pub(crate) mod unit;
 
@@ -31,7 +36,7 @@ pub(super) const INSTALLATION: Installation = Installation {
     files: &[OwnFile::program(PROGRAM, launcher!("containers"))],
     units: &["bricklayer-container-*", "bricklayer-compose-*"],
     state: &["/usr/local/lib/bricklayer/prepare-container-*", "/etc/containers/networks/bricklayer-*"],
-    secrets: &["/etc/bricklayer/containers", compose::FOLDER],
+    secrets: &[unit::FOLDER, compose::FOLDER],
     ..Installation::NOTHING
 };
 
@@ -76,11 +81,15 @@ impl Planner for Containers {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         ContainerImages::all(cx).for_each(|images| images::planner::assess(&images, found));
         firewall::warn(cx, &mut found.findings);
+        obstacles::warn_of_missing_paths(cx, &mut found.findings);
+        mariadb::announce(cx, found);
     }
 }
 
 /// Runs after the planner of the files, because a unit must not be written before its program.
 pub(super) fn assess_program(cx: &PlanContext<'_>, found: &mut Assessment) {
+    obstacles::block_settings(cx, found);
+    with_containers(cx.spec).for_each(|entry| unit::adjust_steps(cx, &entry, found));
     let units: Vec<String> =
         with_containers(cx.spec).filter_map(|entry| Some(format!("{UNITS}{}", entry.unit()?))).collect();
     for node in

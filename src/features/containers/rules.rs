@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 
 use super::mappings::{self, PublishedPort};
-use super::{access, compose};
+use super::{access, compose, mariadb, sources};
 use crate::desired::resources::Container;
 use crate::desired::resources::container::is_reference;
 use crate::desired::rules::services::ServiceResource;
 use crate::desired::{Resource, Spec};
+use crate::model::secret_masking::is_secret;
 use crate::model::{Address, Findings, SpecPath};
 use crate::tools::node::programs::Socket;
 
@@ -32,12 +33,14 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
             }
         }
         check_ports(&entry, &mut ports, findings);
+        mariadb::check(&entry, findings);
         match entry.resource {
             Resource::Container(container) => {
+                sources::check(spec, &entry, findings);
                 check_image(container, entry.path.at("image"), findings);
                 check_url(&entry, container, findings);
                 check_network(&entry, container, findings);
-                check_volumes(spec, &entry, container, findings);
+                check_volumes(&entry, container, findings);
                 check_words(container, &entry.path, findings);
                 check_variables(container, &entry.path, findings);
             }
@@ -143,28 +146,25 @@ fn check_network(entry: &ServiceResource<'_>, container: &Container, findings: &
     }
 }
 
-fn check_volumes(spec: &Spec, entry: &ServiceResource<'_>, container: &Container, findings: &mut Findings) {
+fn check_volumes(entry: &ServiceResource<'_>, container: &Container, findings: &mut Findings) {
     if container.database == Some(true) && container.volumes.is_empty() {
         let hint = "add its directory to `volumes`";
         findings.error(entry.path.at("database"), "container-volume", "each stop would delete the database", hint);
     }
-    for (index, text) in container.volumes.iter().enumerate() {
-        let (message, hint) = match mappings::volume(text) {
-            None => {
-                ("this is not a pair of paths".to_owned(), "write `/PATH:/CONTAINER_PATH`, and `:ro` to forbid writes")
-            }
-            Some(it) if it.is_writable && entry.mount_with(spec, &it.outside).is_none() => (
-                format!("a failover would lose the files in {}", it.outside),
-                "write a path in a mount that the service lists before the container, or add `:ro`",
-            ),
-            Some(_) => continue,
-        };
-        findings.error(entry.path.at("volumes").at(index), "container-volume", message, hint);
+    for (index, _) in container.volumes.iter().enumerate().filter(|(_, it)| mappings::volume(it).is_none()) {
+        let hint = "write `/PATH:/CONTAINER_PATH`, and `:ro` to forbid writes";
+        findings.error(entry.path.at("volumes").at(index), "container-volume", "this is not a pair of paths", hint);
     }
 }
 
 fn check_words(container: &Container, at: &SpecPath, findings: &mut Findings) {
     for (index, option) in container.options.iter().enumerate() {
+        if let Some((name, _)) =
+            option.strip_prefix("--env=").and_then(|it| it.split_once('=')).filter(|it| is_secret(it.0))
+        {
+            let message = format!("every user of a node could read {name}");
+            findings.error_if_new(at.at("options").at(index), "container-option", message, "move it to `secrets`");
+        }
         let name = option.strip_prefix("--").and_then(|it| it.split('=').next());
         let number = option.split_once('=').and_then(|(_, value)| value.parse::<u32>().ok());
         let (message, hint) = match name.filter(|it| !it.is_empty() && !it.contains(' ')) {

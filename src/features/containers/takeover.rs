@@ -1,12 +1,9 @@
 //! Whether another node has all that Podman needs to start a container.
 
-use std::path::Path;
-
 use super::images::state::{self, ContainerImages};
-use super::{Containers, firewall, mappings};
-use crate::desired::resources::application::{AppContainer, VolumeKind};
+use super::{Containers, firewall, sources};
+use crate::desired::Resource;
 use crate::desired::resources::container::PROGRAM;
-use crate::desired::{Resource, Spec};
 use crate::model::Next;
 use crate::observed::failover::takeover::{Gaps, Takeover};
 use crate::observed::roles::TakeoverCheck;
@@ -26,8 +23,14 @@ impl TakeoverCheck for Containers {
             for image in &images.wanted {
                 gaps.need(&images.on(image, to));
             }
-            for (container, path) in local_paths(cx.spec, images.entry.resource) {
-                if is_lacking(gaps, &path) {
+            for source in sources::provided(cx.spec, &images.entry) {
+                if gaps.need(&source.exists_on(cx, to)) == Some(&false) {
+                    let (message, hint) = source.missing_on(to);
+                    gaps.on_node.push(format!("{message}: {hint}"));
+                }
+            }
+            for (container, path) in devices(images.entry.resource) {
+                if is_lacking(gaps, path) {
                     gaps.on_node.push(format!("{to} lacks {path} for container {container}: provide it as on {from}"));
                 }
             }
@@ -36,29 +39,13 @@ impl TakeoverCheck for Containers {
     }
 }
 
-/// The paths that the user provides on each node, with their container. Those in `/run` exist only while their program
-/// runs, and Debian 13 has no `/etc/timezone`.
-fn local_paths<'a>(spec: &Spec, resource: &'a Resource) -> Vec<(&'a str, String)> {
-    let mut all: Vec<(&str, String)> = match resource {
-        Resource::Container(container) => {
-            let paths = container.volumes.iter().filter_map(|it| mappings::volume(it)).map(|it| it.outside);
-            let paths = paths.filter(|path| !container.files.keys().any(|file| path.contains(file)));
-            paths.map(|path| (container.name.as_str(), path.to_string())).collect()
-        }
-        Resource::Compose(compose) => {
-            let containers = compose.application.0.containers.iter();
-            containers.flat_map(|(name, it)| host_paths(it).map(|path| (name.as_str(), path.to_owned()))).collect()
-        }
-        _ => Vec::new(),
-    };
-    let others = || spec.mounts.values().map(|it| it.path.as_str()).chain(["/run", "/var/run"]);
-    all.retain(|(_, path)| !others().any(|it| Path::new(path).starts_with(it)));
-    all
-}
-
-fn host_paths(container: &AppContainer) -> impl Iterator<Item = &str> {
-    let volumes = container.volumes.values().filter(|it| it.kind == VolumeKind::Host).map(|it| it.source.as_str());
-    let devices = container.options.get("devices").into_iter().flatten();
-    let devices = devices.filter_map(|it| it.strip_prefix("--device=")?.split(':').next());
-    volumes.chain(devices).filter(|path| path.starts_with('/') && *path != "/etc/timezone")
+/// The devices of an application, each with its container. Podman does not start a container that lacks one.
+fn devices(resource: &Resource) -> Vec<(&str, &str)> {
+    let Resource::Compose(compose) = resource else { return Vec::new() };
+    let containers = compose.application.0.containers.iter();
+    let options =
+        containers.flat_map(|(name, it)| it.options.get("devices").into_iter().flatten().map(move |it| (name, it)));
+    let paths =
+        options.filter_map(|(name, it)| Some((name.as_str(), it.strip_prefix("--device=")?.split(':').next()?)));
+    paths.filter(|(_, path)| path.starts_with('/')).collect()
 }

@@ -226,10 +226,38 @@ fn lines_only_in(text: &str, other: &str) -> Vec<String> {
     let mut left = BTreeMap::<&str, usize>::new();
     other.lines().for_each(|line| *left.entry(line).or_default() += 1);
     let mut is_extra = |line: &str| left.get_mut(line).filter(|count| **count > 0).map(|count| *count -= 1).is_none();
-    let mut lines: Vec<String> = text.lines().filter(|line| is_extra(line)).filter_map(masked).collect();
+    let shown = text.lines().zip(without_variables(text)).filter(|(line, _)| is_extra(line));
+    let mut lines: Vec<String> = shown.filter_map(|(_, line)| masked(&line)).collect();
     let more = lines.split_off(lines.len().min(SHOWN_LINES)).len();
     lines.extend((more > 0).then(|| format!("(and {more} more)")));
     lines
+}
+
+/// The lines of a spec without the values in `environment`, because any of them can be a password.
+fn without_variables(text: &str) -> impl Iterator<Item = String> {
+    // The indentation of the key `environment`, and that of its first variable.
+    let mut block = None::<(usize, Option<usize>)>;
+    text.lines().map(move |line| {
+        let (rest, depth) = (line.trim_start(), line.len() - line.trim_start().len());
+        match &mut block {
+            _ if rest.is_empty() => String::new(),
+            Some((key, first))
+                if depth > *key || rest.starts_with('#') || (depth == *key && rest.starts_with("- ")) =>
+            {
+                let is_variable = !rest.starts_with('#') && *first.get_or_insert(depth) == depth;
+                let name = rest.find([':', '=']).filter(|_| is_variable).map_or("", |end| &rest[..=end]);
+                format!("{name} {MASK}")
+            }
+            _ => {
+                let key = line.split_once("environment:");
+                block = key.map(|_| (depth, None));
+                match key {
+                    Some((before, value)) if !value.trim().is_empty() => format!("{before}environment: {MASK}"),
+                    _ => line.to_owned(),
+                }
+            }
+        }
+    })
 }
 
 /// A line up to the first password that it has in place of a reference. `None` if it is blank.
@@ -249,6 +277,13 @@ fn masked(line: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn no_value_of_a_variable_is_shown() {
+        let text = "environment:\n  DB: sql://a:hunter@b\n  TEXT: |\n    hunter=\nimage: a\nenvironment: [A=hunter]\n";
+        let shown = ["environment:", "DB: (secret)", "TEXT: (secret)", "(secret)", "image: a", "environment: (secret)"];
+        assert_eq!(without_variables(text).filter_map(|it| masked(&it)).collect::<Vec<_>>(), shown);
+    }
 
     #[test]
     fn a_repeated_line_counts_each_time_and_no_password_is_shown() {

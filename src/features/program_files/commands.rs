@@ -33,8 +33,11 @@ impl FileOnNode {
 
     /// What a running program needs once `file` has replaced this one.
     pub(super) fn action(&self, file: &ProgramFile) -> OnChange {
-        let is_released = matches!(self, Self::Differs(text) if text.is_some() && *text == file.released_text);
-        if is_released { OnChange::Nothing } else { file.on_change }
+        match self {
+            Self::Differs(Some(text)) if file.released_texts.contains(text) => OnChange::Nothing,
+            Self::Absent if file.is_loaded_if_new => OnChange::Nothing,
+            _ => file.on_change,
+        }
     }
 }
 

@@ -54,9 +54,17 @@ fn a_node_without_the_image_takes_no_service_and_gets_the_same_image_again() {
 
 #[test]
 fn a_container_cannot_fail_over_to_a_node_without_a_path_that_it_reads() {
-    let cluster = Cluster::deployed(&replaced(&template("container"), ":/data\"", ":/data\", /opt/fonts:/fonts:ro"));
+    let mut cluster = Cluster::deployed(&template("container"));
+    cluster.edit(":/data\"", ":/data\", /opt/fonts:/fonts:ro");
     cluster.change_node("node01", |node| node.make_directories("/opt/fonts"));
-    assert_shows(&cluster.status_text(), &["cannot fail over", "node02 lacks /opt/fonts for container site"]);
+    cluster.assert_refused(&["node02 lacks /opt/fonts"]);
+    cluster.change_node("node02", |node| node.make_directories("/opt/fonts"));
+    cluster.converge();
+    cluster.change_node("node02", |node| node.root.directories.remove("/opt/fonts"));
+    assert_shows(
+        &cluster.status_text(),
+        &["cannot fail over", "node02 lacks /opt/fonts, so container site cannot start"],
+    );
     cluster.change_node("node02", |node| node.make_directories("/opt/fonts"));
     assert_eq!(cluster.status().health, Health::Healthy);
 }

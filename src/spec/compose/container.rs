@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::loader::Project;
 use super::value::{KeyReader, Value};
-use super::{networks, options, ports, scalars, secrets, volumes};
+use super::{env_file, networks, options, ports, scalars, secrets, volumes};
 use crate::desired::resources::application::{AppContainer, AppHealthCheck, RestartPolicy};
 
 /// systemd ends the stop of the whole application after 90 s.
@@ -129,7 +129,7 @@ fn environment(project: &Project<'_>, keys: &KeyReader<'_>) -> BTreeMap<String, 
         if is_required || project.folder.has_file(&path) {
             let of_project = project.scope_of(name.node).variables;
             let outer = |name: &str| of_project.get(name).or_else(|| written.get(name)?.as_ref()).cloned();
-            project.read_variables((&path, name.position()), is_raw, &outer, &mut all);
+            env_file::read(project, (&path, name.position()), is_raw, &outer, &mut all);
         }
     }
     for (name, value) in written {

@@ -65,6 +65,7 @@ fn share_volumes((name, from): (&str, &AppContainer), to: &mut AppContainer, rea
         to.volumes.entry(target.clone()).or_insert_with(|| volume.clone()).read_only |= read_only;
     }
     to.files.extend(from.files.clone());
+    to.executables.extend(from.executables.clone());
     to.volumes_from.insert(name.to_owned(), read_only);
 }
 

@@ -1,13 +1,15 @@
 //! Reads the files in the folder of a Compose file, and keeps them for the spec that the nodes store.
 //!
-//! A node must read the same application from these copies, although it has neither the user's data nor file modes.
+//! A node must read the same application from these copies, although it does not have the user's data.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
+use crate::desired::resources::application::{MODE_MARKS, is_executable};
 use crate::input::{self, InputKind};
 use crate::model::{DEFAULT_SPEC, FileContents, KEPT_SECRETS, StoredFiles, hash};
 
@@ -40,6 +42,15 @@ impl<'a> SpecFolder<'a> {
     #[must_use]
     pub fn of(file: &'a Path) -> Self {
         Self::OnDisk(file.parent().unwrap_or(Path::new("")))
+    }
+
+    /// The permissions of a file.
+    fn mode(self, path: &Path) -> u32 {
+        match self {
+            Self::OnDisk(folder) => folder.join(path).metadata().map_or(0o600, |it| it.permissions().mode() & 0o777),
+            Self::Stored(stored) if is_executable(stored.all(), path) => 0o700,
+            Self::Stored(_) => 0o600,
+        }
     }
 
     fn entry(self, path: &Path) -> io::Result<FolderEntry> {
@@ -76,10 +87,12 @@ fn stored_entry(all: &FileContents, path: &Path) -> FolderEntry {
 /// What a container gets from a relative path in `volumes`.
 #[derive(Clone)]
 pub(super) enum LocalContent {
-    /// An empty or missing folder, or one with [`DATA_MARK`].
+    /// An empty or missing folder.
     Nothing,
-    /// A folder that is too large for configuration, or has files of a database.
-    Data,
+    /// A folder with [`DATA_MARK`].
+    Marked,
+    /// A folder that is no configuration, with the reason.
+    Data(String),
     /// A file, or all files of a folder.
     Files(Arc<FileContents>),
 }
@@ -118,6 +131,14 @@ impl<'a> ProjectFolder<'a> {
         folder.join(&self.root).join(path).display().to_string()
     }
 
+    pub(super) fn mode(&self, path: &Path) -> u32 {
+        self.of_spec.mode(&self.root.join(path))
+    }
+
+    pub(super) fn is_executable(&self, path: &Path) -> bool {
+        self.mode(path) & 0o100 != 0
+    }
+
     pub(super) fn has_file(&self, path: &Path) -> bool {
         !matches!(self.of_spec.entry(&self.root.join(path)), Ok(FolderEntry::Missing | FolderEntry::Folder(_)))
     }
@@ -148,11 +169,14 @@ impl<'a> ProjectFolder<'a> {
         if self.has_file(path) {
             return Ok(LocalContent::Files(Arc::new([(path.to_owned(), self.file(path)?)].into())));
         }
-        let content = if path.as_os_str().is_empty() { LocalContent::Data } else { self.walk(path) };
+        let is_marked = matches!(self.of_spec.entry(&self.root.join(path).join(DATA_MARK)), Ok(FolderEntry::File(_)));
+        if !is_marked && path.as_os_str().is_empty() {
+            return Ok(LocalContent::Data("it is the folder of the Compose file".to_owned()));
+        }
+        let content = if is_marked { LocalContent::Marked } else { self.walk(path) };
         match &content {
             LocalContent::Files(files) if files.is_empty() => return Ok(LocalContent::Nothing),
             LocalContent::Files(files) => self.read.borrow_mut().extend(FileContents::clone(files)),
-            _ if path.as_os_str().is_empty() => {}
             // Another key can name a file in it. The nodes must not take that file for the whole folder.
             _ => _ = self.read.borrow_mut().insert(path.join(DATA_MARK), DATA_MARK_TEXT.as_bytes().into()),
         }
@@ -162,10 +186,14 @@ impl<'a> ProjectFolder<'a> {
     fn walk(&self, folder: &Path) -> LocalContent {
         let (mut files, mut left, mut names, mut size) = (FileContents::new(), vec![folder.to_owned()], 0, 0);
         while let Some(path) = left.pop() {
+            let data = |reason: &str| LocalContent::Data(format!("{} {reason}", path.display()));
             match self.of_spec.entry(&self.root.join(&path)) {
                 Ok(FolderEntry::Missing) => {}
-                Ok(FolderEntry::Folder(own)) if own.contains(DATA_MARK) => return LocalContent::Nothing,
-                Ok(FolderEntry::Folder(own)) if !own.iter().any(|it| it.contains(char::is_control)) => {
+                Ok(FolderEntry::Folder(own)) if own.contains(DATA_MARK) => return data("is marked as data"),
+                Ok(FolderEntry::Folder(own)) if own.iter().any(|it| it.contains(char::is_control)) => {
+                    return data("has a name with a control character");
+                }
+                Ok(FolderEntry::Folder(own)) => {
                     names += own.len();
                     let is_meant =
                         |name: &&String| !name.ends_with('~') && ![".git", ".DS_Store"].contains(&name.as_str());
@@ -175,10 +203,11 @@ impl<'a> ProjectFolder<'a> {
                     size += bytes.len();
                     files.insert(path, bytes);
                 }
-                _ => return LocalContent::Data,
+                Ok(FolderEntry::File(_)) => return data("is a binary file"),
+                Err(_) => return data("cannot be read"),
             }
             if names > MAX_NAMES || size > MAX_SIZE {
-                return LocalContent::Data;
+                return LocalContent::Data("it has more than 1,000 files or 1 MiB".to_owned());
             }
         }
         LocalContent::Files(files.into())
@@ -186,9 +215,13 @@ impl<'a> ProjectFolder<'a> {
 
     /// The files that were read, by their path in a stored spec.
     pub(super) fn into_sources(self) -> FileContents {
-        let read = self.read.into_inner();
-        let root = if read.keys().all(|path| is_harmless(&self.root.join(path))) { self.root } else { self.stand_in };
-        read.into_iter().map(|(path, bytes)| (root.join(path), bytes)).collect()
+        let (read, contents) = (self.read.borrow(), self.contents.borrow());
+        let root = if read.keys().all(|path| is_harmless(&self.root.join(path))) { &self.root } else { &self.stand_in };
+        let copies = contents.values().filter_map(|it| if let LocalContent::Files(it) = it { Some(it) } else { None });
+        let unusual =
+            copies.flat_map(|it| it.iter()).filter(|(path, it)| self.is_executable(path) != it.starts_with(b"#!"));
+        let marks = unusual.map(|(path, _)| (Path::new(MODE_MARKS).join(root).join(path), Arc::from(&b"x"[..])));
+        read.iter().map(|(path, bytes)| (root.join(path), Arc::clone(bytes))).chain(marks).collect()
     }
 }
 

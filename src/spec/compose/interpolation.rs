@@ -2,6 +2,8 @@
 
 /// Defaults can contain further variables.
 const MAX_NESTING: usize = 16;
+/// How many bytes before and after a variable show what it stands for.
+const CONTEXT: usize = 80;
 
 /// Why a text cannot be interpolated.
 #[derive(Debug, PartialEq, Eq)]
@@ -15,15 +17,44 @@ pub(super) enum InterpolationError {
 /// Returns the value of a variable.
 pub(super) type Lookup<'a> = &'a dyn Fn(&str) -> Option<String>;
 
-pub(super) struct Interpolation<'a> {
-    pub(super) lookup: Lookup<'a>,
-    /// How many more bytes the variables may add.
-    pub(super) room: usize,
-    /// The variables that were used without a value or a default.
-    pub(super) unset: Vec<String>,
+/// A variable whose value went into a text, or that has neither a value nor a default.
+#[derive(Clone)]
+pub(super) struct VariableUse {
+    pub(super) name: String,
+    pub(super) value: Option<String>,
+    is_braced: bool,
+    /// Some of the text around it.
+    pub(super) before: String,
+    pub(super) after: String,
 }
 
-impl Interpolation<'_> {
+impl VariableUse {
+    /// Whether it looks like the end of a password with a dollar sign, as in `ab$Xy9`.
+    pub(super) fn is_accidental(&self) -> bool {
+        let is_inside_word = self.before.ends_with(|c: char| !c.is_whitespace() && !"=:\"'".contains(c));
+        !self.is_braced && (is_inside_word || !self.is_conventional())
+    }
+
+    /// Whether it is written like `${name}` or `$NAME`.
+    pub(super) fn is_conventional(&self) -> bool {
+        self.is_braced || !self.name.contains(|c: char| c.is_ascii_lowercase())
+    }
+}
+
+pub(super) struct Interpolation<'a> {
+    lookup: Lookup<'a>,
+    /// How many more bytes the variables may add.
+    pub(super) room: usize,
+    pub(super) uses: Vec<VariableUse>,
+    /// The end of the text so far, with a letter in place of each variable.
+    before: String,
+}
+
+impl<'a> Interpolation<'a> {
+    pub(super) fn new(lookup: Lookup<'a>, room: usize) -> Self {
+        Self { lookup, room, uses: Vec::new(), before: String::new() }
+    }
+
     pub(super) fn text(&mut self, text: &str) -> Result<String, InterpolationError> {
         self.nested(text, 0)
     }
@@ -32,6 +63,9 @@ impl Interpolation<'_> {
         let (mut result, mut rest) = (String::new(), text);
         while let Some((before, after)) = rest.split_once('$') {
             result.push_str(before);
+            self.before.push_str(before);
+            let excess = self.before.len().saturating_sub(CONTEXT);
+            self.before.drain(..(0..=excess).rfind(|it| self.before.is_char_boundary(*it)).unwrap_or(0));
             let (expression, following) = match after.strip_prefix('{') {
                 Some(inner) if depth < MAX_NESTING => braced(inner).ok_or(InterpolationError::Syntax)?,
                 Some(_) => return Err(InterpolationError::Syntax),
@@ -42,13 +76,19 @@ impl Interpolation<'_> {
                 result.push('$');
                 rest = rest.strip_prefix('$').unwrap_or(rest);
             } else {
-                result += &self.expression(expression, depth + 1)?;
+                result += &self.expression(expression, (after.starts_with('{'), rest), depth + 1)?;
+                self.before.push('x');
             }
         }
         Ok(result + rest)
     }
 
-    fn expression(&mut self, expression: &str, depth: usize) -> Result<String, InterpolationError> {
+    fn expression(
+        &mut self,
+        expression: &str,
+        (is_braced, after): (bool, &str),
+        depth: usize,
+    ) -> Result<String, InterpolationError> {
         let (name, operation) = expression.split_at(name_length(expression));
         let value = (self.lookup)(name);
         self.room = self.room.checked_sub(value.as_ref().map_or(0, String::len)).ok_or(InterpolationError::TooLarge)?;
@@ -57,14 +97,15 @@ impl Interpolation<'_> {
             Some(operator) => (value.filter(|it| !it.is_empty()), operator),
             None => (value, operation),
         };
+        let mut used = |value: Option<String>| {
+            let (before, after) = (self.before.clone(), after.chars().take(CONTEXT).collect());
+            self.uses.push(VariableUse { name: name.to_owned(), value: value.clone(), is_braced, before, after });
+            Ok(value.unwrap_or_default())
+        };
         match (operator.split_at_checked(1), value) {
             _ if name.is_empty() => Err(InterpolationError::Syntax),
-            (_, None) if operation.is_empty() => {
-                self.unset.push(name.to_owned());
-                Ok(String::new())
-            }
-            (_, Some(value)) if operation.is_empty() => Ok(value),
-            (Some(("-" | "?", _)), Some(value)) => Ok(value),
+            (_, value) if operation.is_empty() => used(value),
+            (Some(("-" | "?", _)), Some(value)) => used(Some(value)),
             (Some(("-", other)), None) | (Some(("+", other)), Some(_)) => self.nested(other, depth),
             (Some(("+", _)), None) => Ok(String::new()),
             (Some(("?", reason)), None) => Err(InterpolationError::Required(name.to_owned(), reason.to_owned())),

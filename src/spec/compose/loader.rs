@@ -5,11 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::dotenv::{self, Assignment};
+use super::env_file;
 use super::folder::{ProjectFolder, SpecFolder, inside};
-use super::interpolation::{Interpolation, InterpolationError, Lookup};
+use super::interpolation::{Interpolation, InterpolationError, Lookup, VariableUse};
 use super::merging;
+use super::projects::{self, ProjectPart};
 use super::value::{FindingLog, Value};
+use super::variables::VariableNotes;
 use crate::desired::resources::Compose;
 use crate::input::{self, InputKind};
 use crate::model::{FileContents, Located, OtherFile, Position, Source, SpecPath, hash};
@@ -40,6 +42,7 @@ pub(super) struct Project<'a> {
     pub(super) folder: ProjectFolder<'a>,
     /// The values of all files with variables.
     pub(super) secrets: RefCell<BTreeSet<String>>,
+    pub(super) notes: VariableNotes,
     /// The position of the resource in the spec.
     at: Position,
     main: RefCell<FileScope>,
@@ -54,6 +57,7 @@ impl<'a> Project<'a> {
             log: FindingLog::new(path),
             folder: ProjectFolder::around(folder, Path::new(&compose.file)),
             secrets: RefCell::default(),
+            notes: VariableNotes::default(),
             at,
             main: RefCell::default(),
             scopes: RefCell::default(),
@@ -73,8 +77,8 @@ impl<'a> Project<'a> {
         let overrides = compose.overrides.clone().unwrap_or_else(|| usual.map(str::to_owned).collect());
         let names = [&*name].into_iter().chain(overrides.iter().map(String::as_str));
         let files: Vec<PathBuf> = names.map(|name| self.path(top, name, &self.at)).collect::<Option<_>>()?;
-        let env_file = compose.env_file.as_ref().and_then(|name| self.path(top, name, &self.at));
-        let scope = self.scope(PathBuf::new(), env_file.into_iter().collect(), &Variables::new(), &self.at);
+        let variables = compose.env_file.as_ref().and_then(|name| self.path(top, name, &self.at));
+        let scope = self.scope(PathBuf::new(), variables.into_iter().collect(), &Variables::new(), &self.at);
         if scope.variables.contains_key("COMPOSE_FILE") && compose.overrides.is_none() {
             let hint = "list its further files in `overrides`, as in `compose: {file: …, overrides: [more.yaml]}`";
             self.log.warn(&self.at, "compose-differs", "`COMPOSE_FILE` in .env has no effect", hint);
@@ -95,7 +99,7 @@ impl<'a> Project<'a> {
     }
 
     pub(super) fn finish(self) -> (FileContents, Vec<Located>) {
-        (self.folder.into_sources(), self.log.into_findings())
+        (self.folder.into_sources(), self.log.into_findings(&self.notes.uses.borrow()))
     }
 
     /// The scope of the file in which `node` is written.
@@ -142,7 +146,7 @@ impl<'a> Project<'a> {
         self.has_room_for(bytes.len(), at).then_some(bytes)
     }
 
-    fn text(&self, path: &Path, at: &Position) -> Option<String> {
+    pub(super) fn text(&self, path: &Path, at: &Position) -> Option<String> {
         let text = input::decode(&self.bytes(path, at)?, InputKind::Spec).ok();
         if text.is_none() {
             self.log.error(at, "not-utf8", format!("{} is not valid text", self.folder.name(path)), "save it as UTF-8");
@@ -156,61 +160,25 @@ impl<'a> Project<'a> {
         // Many files mean their own folder by it.
         let mut variables = Variables::from([("PWD".to_owned(), ".".to_owned())]);
         for file in files {
-            self.read_variables((&file, at), false, &|name| outer.get(name).cloned(), &mut variables);
+            env_file::read(self, (&file, at), false, &|name| outer.get(name).cloned(), &mut variables);
         }
         variables.extend(outer.clone());
         FileScope { base, variables: variables.into() }
     }
 
-    /// Adds the variables of a file to `all`. Its values can use those of `outer`, or else of `all`.
-    pub(super) fn read_variables(
+    /// Also returns the variables in `text`.
+    pub(super) fn interpolate(
         &self,
-        (path, at): (&Path, &Position),
-        is_raw: bool,
-        outer: Lookup<'_>,
-        all: &mut Variables,
-    ) {
-        let Some(text) = self.text(path, at) else { return };
-        let file = OtherFile(Arc::new(Source { name: self.folder.name(path), text: String::new() }));
-        let position = |line| Position { file: Some(file.clone()), start: line, end: line, line, column: 1 };
-        for assignment in if is_raw { dotenv::parse_raw(&text) } else { dotenv::parse(&text) } {
-            let Assignment { line, name, value } = match assignment {
-                Ok(assignment) => assignment,
-                Err((line, message, hint)) => {
-                    self.log.error(&position(line), "compose-variable", message, hint);
-                    continue;
-                }
-            };
-            let lookup = |name: &str| outer(name).or_else(|| all.get(name).cloned());
-            let value = match value {
-                Some(value) => self.interpolate(&value, &lookup, &position(line)),
-                None => outer(name).filter(|it| self.has_room_for(it.len(), at)),
-            };
-            if value.as_ref().is_some_and(|it| it.contains('\0')) {
-                self.log.error(&position(line), "compose-variable", "the value contains NUL", "remove that character");
-            } else if let Some(value) = value {
-                self.secrets.borrow_mut().insert(value.clone());
-                all.insert(name.to_owned(), value);
+        text: &str,
+        lookup: Lookup<'_>,
+        at: &Position,
+    ) -> Option<(String, Vec<VariableUse>)> {
+        let mut interpolation = Interpolation::new(lookup, self.room.get());
+        match interpolation.text(text) {
+            Ok(text) => {
+                let size = self.room.get() - interpolation.room + OVERHEAD * interpolation.uses.len();
+                return self.has_room_for(size, at).then_some((text, interpolation.uses));
             }
-        }
-    }
-
-    fn interpolate(&self, text: &str, lookup: Lookup<'_>, at: &Position) -> Option<String> {
-        let mut interpolation = Interpolation { lookup, room: self.room.get(), unset: Vec::new() };
-        let result = interpolation.text(text);
-        // In a file with variables, such a name is often the end of a password.
-        let is_shown = at.file.as_ref().is_some_and(|file| !file.0.text.is_empty());
-        for name in interpolation.unset {
-            if is_shown {
-                let hint = format!("add `{name}=…` to .env; for a dollar sign, write `$$`");
-                self.log.warn(at, "compose-variable", format!("{name} is not set, so it is empty"), hint);
-            } else {
-                let message = format!("line {} uses a variable that is not set, so a part of it is lost", at.line);
-                self.log.warn(at, "compose-variable", message, "for a dollar sign, put the value in single quotes");
-            }
-        }
-        match result {
-            Ok(text) => return self.has_room_for(self.room.get() - interpolation.room, at).then_some(text),
             Err(InterpolationError::TooLarge) => _ = self.has_room_for(MAX_TOTAL, at),
             Err(InterpolationError::Required(name, reason)) => {
                 let message = format!("{name} has no value{}{reason}", if reason.is_empty() { "" } else { ": " });
@@ -227,7 +195,8 @@ impl<'a> Project<'a> {
     fn interpolate_all(&self, node: &mut YamlNode, lookup: Lookup<'_>) {
         match &mut node.value {
             YamlValue::Scalar { text, .. } if text.contains('$') => {
-                let text = self.interpolate(text, lookup, &node.at);
+                let (text, uses) = self.interpolate(text, lookup, &node.at).unzip();
+                self.notes.uses.borrow_mut().insert(node.at.clone(), uses.unwrap_or_default());
                 node.value = text.map_or(YamlValue::Refused, |text| YamlValue::Scalar { text, plain: false });
             }
             YamlValue::List(items) => items.iter_mut().for_each(|item| self.interpolate_all(item, lookup)),
@@ -257,16 +226,20 @@ impl<'a> Project<'a> {
 
     fn merged(&self, files: &[PathBuf], scope: &FileScope, at: &Position, depth: usize) -> Option<YamlNode> {
         let trees: Vec<Option<YamlNode>> = files.iter().map(|file| self.tree(file, scope, at)).collect();
-        let mut all = None::<YamlNode>;
-        for mut tree in trees.into_iter().collect::<Option<Vec<_>>>()? {
+        let (mut all, mut parts) = (None::<YamlNode>, Vec::new());
+        for (index, mut tree) in trees.into_iter().collect::<Option<Vec<_>>>()?.into_iter().enumerate() {
             let written = tree.clone();
             for (_, service) in services(&mut tree).into_iter().flat_map(YamlMap::values_mut) {
                 self.extend(service, (&written, scope), 0);
             }
             let included = tree.as_map_mut().and_then(|it| it.remove("include")).filter(|it| !it.value.is_null());
             let items = included.iter().flat_map(|it| Value::root(&self.log, &it.value).items());
-            let included: Vec<YamlNode> = items.filter_map(|it| self.include(&it, scope, depth)).collect();
-            for later in included.into_iter().chain([tree]) {
+            let included: Vec<ProjectPart> = items.filter_map(|it| self.include(&it, scope, depth)).collect();
+            let own = ProjectPart { file: files[index].clone(), tree, is_override: index > 0 };
+            for part in included.into_iter().chain([own]) {
+                projects::check(&self.log, &parts, &part);
+                let later = part.tree.clone();
+                parts.push(part);
                 let all = all.get_or_insert_with(|| YamlNode { at: later.at.clone(), value: YamlValue::Nothing });
                 merging::merge(all, later, 0);
                 merging::remove_tags(all);
@@ -275,7 +248,7 @@ impl<'a> Project<'a> {
         all
     }
 
-    fn include(&self, item: &Value<'_>, outer: &FileScope, depth: usize) -> Option<YamlNode> {
+    fn include(&self, item: &Value<'_>, outer: &FileScope, depth: usize) -> Option<ProjectPart> {
         if depth >= MAX_CHAIN {
             item.invalid("the files include each other", "remove one `include`");
             self.room.set(0);
@@ -298,7 +271,7 @@ impl<'a> Project<'a> {
         let scope = self.scope(base, env_files, &outer.variables, item.position());
         let mut tree = self.merged(&files, &scope, item.position(), depth + 1)?;
         tree.as_map_mut()?.remove("name");
-        Some(tree)
+        Some(ProjectPart { file: files.into_iter().next()?, tree, is_override: false })
     }
 
     /// Merges `service` into a copy of the one that it extends. `file` is the tree in which it is written.

@@ -10,16 +10,20 @@
 mod container;
 mod dependencies;
 mod dotenv;
+mod env_file;
 mod folder;
 mod interpolation;
 mod loader;
 mod merging;
 mod networks;
 mod options;
+mod passwords;
 mod ports;
+mod projects;
 mod scalars;
 mod secrets;
 mod value;
+mod variables;
 mod volumes;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,6 +40,7 @@ use crate::model::{Concealed, Located, SpecPath};
 use container::Sections;
 use loader::Project;
 use value::{KeyReader, Value};
+use variables::PasswordCheck;
 
 /// A larger application is more likely a mistake, and a network has no more addresses.
 const MAX_CONTAINERS: usize = 200;
@@ -83,6 +88,7 @@ fn containers(project: &Project<'_>, compose: &Compose, tree: &YamlNode) -> BTre
     let profiles =
         compose.profiles.clone().unwrap_or_else(|| listed.split(',').map(|it| it.trim().to_owned()).collect());
     let (mut read, mut disabled) = (Vec::new(), BTreeSet::new());
+    let mut passwords = PasswordCheck { log: &project.log, notes: &project.notes, missing: BTreeSet::new() };
     let services = keys.get("services").map(|it| it.entries()).unwrap_or_default();
     for (name, service) in &services {
         let own = service.keys();
@@ -94,10 +100,13 @@ fn containers(project: &Project<'_>, compose: &Compose, tree: &YamlNode) -> BTre
             break;
         } else {
             let container = container::read(&sections, name, &own);
+            passwords.service(service, &container.environment);
+            secrets::contents(&sections, &own).iter().for_each(|(it, is_secret)| passwords.content(it, *is_secret));
             read.extend((1..=copies).map(|copy| (*name, copy, container.clone())));
             own.finish();
         }
     }
+    passwords.finish();
     keys.refuse(&[("models", "run the model in a container of its own")]);
     keys.finish();
     if read.is_empty() && !project.log.has_errors() {
@@ -117,5 +126,7 @@ fn is_enabled(service: &KeyReader<'_>, active: &[String]) -> bool {
     own.is_empty() || active.iter().any(|it| it == "*" || own.contains(&it.as_str()))
 }
 
+#[cfg(test)]
+mod safety_tests;
 #[cfg(test)]
 mod tests;

@@ -3,6 +3,8 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 
+use super::container::Sections;
+use super::env_file;
 use super::loader::Project;
 use super::value::{KeyReader, Value};
 use super::volumes::{mode, target};
@@ -18,6 +20,18 @@ pub(super) fn read(
     for (key, section, folder) in [("secrets", secrets, "/run/secrets"), ("configs", configs, "")] {
         container.secrets.extend(keys.items(key).iter().filter_map(|it| secret(project, (key, section), folder, it)));
     }
+}
+
+/// The `content` of the entries that a service uses, each with whether it is in `secrets`.
+pub(super) fn contents<'a>(sections: &Sections<'a>, keys: &KeyReader<'_>) -> Vec<(Value<'a>, bool)> {
+    let mut all = Vec::new();
+    for (key, section) in [("secrets", &sections.secrets), ("configs", &sections.configs)] {
+        let items = keys.items(key);
+        let is_used = |name: &str| items.iter().any(|it| it.node.get("source").unwrap_or(it.node).is_text(name));
+        let used = section.iter().flat_map(Value::entries).filter(|(name, _)| is_used(name));
+        all.extend(used.filter_map(|(_, it)| Some((it.keys().get("content")?, key == "secrets"))));
+    }
+    all
 }
 
 /// Reads an item of `secrets` or `configs`. Its default target is in `folder`.
@@ -44,9 +58,21 @@ fn secret(
     keys.refuse(&["driver", "driver_opts", "template_driver"].map(|it| (it, "write `file` instead")));
     keys.finish();
     let bytes = match (file, variable, content) {
-        (Some(file), None, None) => project.bytes(&project.path_of(&file)?, file.position())?.to_vec(),
+        (Some(file), None, None) => {
+            let path = project.path_of(&file)?;
+            let bytes = project.bytes(&path, file.position())?;
+            if let Some(fault) = env_file::open_to_others(project, &path, file.position())
+                && key == "secrets"
+                && !bytes.is_empty()
+            {
+                fault.report(&project.log);
+            }
+            bytes.to_vec()
+        }
         (None, Some(variable), None) => {
             let variables = project.scope_of(variable.node).variables;
+            let faults = project.notes.faults_of(variable.text()?);
+            faults.iter().filter(|_| key == "secrets").for_each(|it| it.report(&project.log));
             variable.parsed("the name of a variable in .env", |it| variables.get(it).cloned())?.into_bytes()
         }
         (None, None, Some(content)) => content.text()?.into(),

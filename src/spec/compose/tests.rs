@@ -1,4 +1,5 @@
 use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use serde_json::{Value, json};
@@ -19,30 +20,31 @@ services:
       - ip: {address: 192.168.7.83/24}
       - compose: COMPOSE
 ";
-const WEB: &str = "services:\n  web:\n    image: nginx\n    ports: ['80:80']\n";
+pub(super) const WEB: &str = "services:\n  web:\n    image: nginx\n    ports: ['80:80']\n";
 /// Compose files that use each rule of merging and interpolation.
 const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/specs/compose");
 
-fn folder_with(files: &[(&str, &str)]) -> TempDir {
+pub(super) fn folder_with(files: &[(&str, &str)]) -> TempDir {
     let folder = tempfile::tempdir().unwrap();
     for (name, text) in files {
         fs::create_dir_all(folder.path().join(name).parent().unwrap()).unwrap();
         fs::write(folder.path().join(name), text).unwrap();
+        fs::set_permissions(folder.path().join(name), fs::Permissions::from_mode(0o600)).unwrap();
     }
     folder
 }
 
-fn load(folder: &Path, compose: &str) -> LoadedSpec {
+pub(super) fn load(folder: &Path, compose: &str) -> LoadedSpec {
     let text = templates::simulated_nodes("test") + &SERVICE.replace("COMPOSE", compose);
     spec::in_folder("c.yaml", text.into(), SpecFolder::OnDisk(folder))
 }
 
 #[track_caller]
-fn valid(loaded: LoadedSpec) -> Spec {
+pub(super) fn valid(loaded: LoadedSpec) -> Spec {
     loaded.spec.unwrap_or_else(|| panic!("{}", diagnostics::human(&loaded.source, &loaded.findings, false)))
 }
 
-fn application(spec: &Spec) -> &Application {
+pub(super) fn application(spec: &Spec) -> &Application {
     let compose = spec.services["app"]
         .resources
         .iter()
@@ -61,7 +63,7 @@ fn containers(spec: &Spec) -> Value {
 }
 
 /// Each finding as `FILE:LINE: MESSAGE`.
-fn findings(files: &[(&str, &str)]) -> Vec<String> {
+pub(super) fn findings(files: &[(&str, &str)]) -> Vec<String> {
     let folder = folder_with(files);
     let loaded = load(folder.path(), "./compose.yaml");
     let lines = loaded
@@ -197,7 +199,7 @@ fn cycles_and_copies_without_end_are_refused() {
     }
 }
 
-fn stored(spec: &Spec) -> StoredFiles {
+pub(super) fn stored(spec: &Spec) -> StoredFiles {
     let content =
         SpecContent { text: spec.written.0.clone(), secrets: [].into(), files: Concealed(spec.compose_files()) };
     let version = SpecVersion::read("1\t1-aaaaaa\t\ttest\t0.3.0\tf00\t2027-01-02T10:00:00Z\tann").unwrap();
@@ -224,7 +226,7 @@ fn configuration_is_copied_and_a_node_reads_the_same_without_the_data() {
         [(folder.path(), "./compose.yaml", ".env"), (Path::new("/"), &*outside, "kept.secrets")]
     {
         let loaded = load(base, name);
-        assert_eq!(loaded.findings.iter().filter(|it| it.finding.message.contains("looks like data")).count(), 2);
+        assert_eq!(loaded.findings.iter().filter(|it| it.finding.code == "compose-data").count(), 2);
         let spec = valid(loaded);
         assert_eq!(
             containers(&spec)["web"]["files"],

@@ -1,7 +1,10 @@
 //! Reads the values of a Compose file, and reports each mistake where it is. A wrong value counts as missing.
 
 use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
 
+use super::interpolation::VariableUse;
+use super::passwords::is_secret_name;
 use crate::model::{Finding, Located, Position, Severity, SpecPath, did_you_mean};
 use crate::spec::yaml_tree::{YamlNode, YamlValue};
 
@@ -26,6 +29,17 @@ impl FindingLog {
         self.add(at, (Severity::Error, code), message.into(), hint.into());
     }
 
+    /// For a rule that a deployed application may break.
+    pub(super) fn error_if_new(
+        &self,
+        at: &Position,
+        code: &'static str,
+        message: impl Into<String>,
+        hint: impl Into<String>,
+    ) {
+        self.add(at, (Severity::ErrorIfNew, code), message.into(), hint.into());
+    }
+
     pub(super) fn warn(&self, at: &Position, code: &'static str, message: impl Into<String>, hint: impl Into<String>) {
         self.add(at, (Severity::Warning, code), message.into(), hint.into());
     }
@@ -43,11 +57,34 @@ impl FindingLog {
         self.findings.borrow().iter().any(|it| it.finding.severity == Severity::Error)
     }
 
-    /// A warning that many containers have is kept only for the first one.
-    pub(super) fn into_findings(self) -> Vec<Located> {
-        let (mut findings, mut seen) = (self.findings.into_inner(), std::collections::BTreeSet::new());
+    /// A warning that many containers have is kept only for the first one. `uses` has the variables of each text.
+    pub(super) fn into_findings(self, uses: &BTreeMap<Position, Vec<VariableUse>>) -> Vec<Located> {
+        let (mut findings, mut seen) = (self.findings.into_inner(), BTreeSet::new());
         findings.retain(|it| it.finding.severity == Severity::Error || seen.insert(it.finding.message.clone()));
+        let mut by_line = BTreeMap::<_, Vec<&VariableUse>>::new();
+        uses.iter().for_each(|(at, all)| by_line.entry((&at.file, at.line)).or_default().extend(all));
+        let may_quote = |it: &&mut Located| !["compose-password", "compose-variable"].contains(&it.finding.code);
+        for Located { at, finding } in findings.iter_mut().filter(may_quote) {
+            for used in by_line.get(&(&at.file, at.line)).into_iter().flatten() {
+                finding.hint.iter_mut().chain([&mut finding.message]).for_each(|text| conceal(text, used));
+            }
+        }
         findings
+    }
+}
+
+/// Puts the name of a variable in place of its value, or of a part of that. A path stays, because a hint may change it.
+fn conceal(text: &mut String, used: &VariableUse) {
+    let is_path = |it: &&str| it.starts_with(['/', '.', '~']) && !is_secret_name(&used.name);
+    let Some(value) = used.value.as_deref().filter(|it| !is_path(it)) else { return };
+    let name = format!("${{{}}}", used.name);
+    for part in [value].into_iter().chain(value.split([':', ',', '='])).filter(|it| !it.is_empty()) {
+        // A short value could be a word of the message itself.
+        *text = if part.len() < 6 {
+            text.replace(&format!("`{part}`"), &format!("`{name}`"))
+        } else {
+            text.replace(part, &name)
+        };
     }
 }
 

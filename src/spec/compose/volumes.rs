@@ -12,10 +12,11 @@ use super::loader::Project;
 use super::networks::is_name;
 use super::scalars;
 use super::value::{KeyReader, Value};
-use crate::desired::resources::application::{AppContainer, AppVolume, VolumeKind};
+use crate::desired::resources::application::{AppContainer, AppVolume, SYSTEM_PATHS, VolumeKind, relative_twin};
+use crate::model::shell_word;
 
-/// Many files forget `:ro` for these.
-const OF_SYSTEM: [&str; 3] = ["/etc/localtime", "/etc/timezone", "/lib/modules"];
+const FILE_ENDINGS: &str =
+    "cfg cnf conf crt db env hjson ini json key pem properties sh sql sqlite toml txt xml yaml yml";
 
 pub(super) enum DeclaredVolume<'a> {
     /// The name of its folder.
@@ -206,12 +207,11 @@ fn resolve(
         return None;
     }
     if path.starts_with('/') && !path.contains(':') {
-        let read_only = written.read_only || OF_SYSTEM.contains(&path);
+        let read_only = written.read_only || SYSTEM_PATHS.contains(&path);
         return Some(AppVolume { read_only, ..volume(VolumeKind::Host, path.to_owned()) });
     }
     let Some(path) = inside(&project.scope_of(value.node).base, path).filter(|_| !path.contains(':')) else {
-        let name = path.rsplit('/').find(|it| is_name(it)).unwrap_or("data");
-        let hint = format!("write `./{name}:{}`, here or in compose.override.yaml", written.target);
+        let hint = format!("write `{}:{}`, here or in compose.override.yaml", relative_twin(path), written.target);
         value.unsupported(format!("{path} is not on the storage of the service"), hint);
         return None;
     };
@@ -233,13 +233,22 @@ fn copy(
     let (name, hint) = (project.folder.name(path), "mount its folder instead, and copy the file to the storage");
     match project.folder.content(path).map_err(|why| value.invalid(format!("{name} {why}"), hint)).ok()? {
         LocalContent::Nothing => {}
-        LocalContent::Data => {
-            let name = if name.is_empty() { "." } else { &name };
+        LocalContent::Marked => return Some(VolumeKind::Folder),
+        LocalContent::Data(reason) => {
+            let mark = shell_word(Path::new(&project.folder.name(&path.join(DATA_MARK))));
+            let after = if reason.ends_with("cannot be read") {
+                "rename it here".to_owned()
+            } else {
+                format!("run `touch {mark}`")
+            };
             let hint = format!(
-                "copy its files to compose/{} on the storage; an empty file {DATA_MARK} in it ends this warning",
+                "unless the storage has this data already, copy it to compose/{} there before the first start; then {after}",
                 joined("project", path)
             );
-            value.differs(format!("{name} looks like data, so the nodes get no copy"), hint);
+            let message =
+                format!("the container would start without the files in ./{}, because {reason}", path.display());
+            project.log.error_if_new(value.position(), "compose-data", message, hint);
+            return Some(VolumeKind::Folder);
         }
         LocalContent::Files(files) if !read_only && files.get(path).is_some_and(|it| !is_configuration(path, it)) => {
             value.unsupported(format!("{name} has data, which a later copy would overwrite"), hint);
@@ -251,17 +260,18 @@ fn copy(
                     value.differs(message, "use the name of a container without a `resolver`");
                 }
                 container.files.insert(path.to_string_lossy().into_owned(), Arc::clone(bytes));
+                container
+                    .executables
+                    .extend(project.folder.is_executable(path).then(|| path.to_string_lossy().into_owned()));
             }
             return Some(VolumeKind::Copy);
         }
     }
     // As in Docker, a missing file becomes a folder.
     let is_file = |end: &str| path.extension().is_some_and(|it| it == end);
-    if ["cfg", "cnf", "conf", "hjson", "ini", "json", "sh", "sql", "toml", "xml", "yaml", "yml"]
-        .into_iter()
-        .any(is_file)
-    {
-        value.differs(format!("{name} does not exist, so the container gets an empty folder"), "create the file");
+    if read_only || FILE_ENDINGS.split(' ').any(is_file) {
+        let hint = format!("create it; if its files are on the storage, create only the file {DATA_MARK} in it");
+        value.differs(format!("{name} is missing or empty, so the container gets an empty folder"), hint);
     }
     Some(VolumeKind::Folder)
 }

@@ -31,10 +31,19 @@ pub fn test(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let node = &world.nodes[at];
     let holds = match *call.args {
         ["-s", path] => node.files.get(path).is_some_and(|file| !file.text.is_empty()),
-        ["-e", path] => node.files.contains_key(path) || node.is_directory(path),
+        ["-e", path] => node.files.contains_key(path) || node.is_directory(path) || is_of_system(path),
         _ => return failed(2, "test: the simulator supports only -s and -e\n"),
     };
     Output { status: i32::from(!holds), ..silent() }
+}
+
+/// The paths of every server that containers like to mount. The simulation has no other use for them.
+fn is_of_system(path: &str) -> bool {
+    const PATHS: &str = "/dev /dev/shm /etc/group /etc/hostname /etc/localtime /etc/machine-id /etc/os-release /etc/passwd \
+        /etc/resolv.conf /etc/ssl /etc/ssl/certs /home /opt /run/dbus /run/udev /usr /usr/share/zoneinfo /var/lib /var/log \
+        /var/log/journal /var/run /var/run/dbus /var/run/utmp";
+    PATHS.split(' ').any(|it| it == path)
+        || ["/proc", "/sys"].iter().any(|it| std::path::Path::new(path).starts_with(it))
 }
 
 /// Simulates `grep -rhs --include=*SUFFIX -e ^PREFIX... FOLDER`.

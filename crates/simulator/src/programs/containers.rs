@@ -40,10 +40,6 @@ pub fn pull(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
 /// The program for applications and for the networks of containers.
 pub const PROGRAM: &str = "/usr/local/lib/bricklayer/containers";
 
-fn running_settings(service: &str) -> String {
-    format!("/run/bricklayer-compose-{service}/settings")
-}
-
 /// The settings that `unit` would start with, if it is that of an application.
 pub(crate) fn settings<'a>(node: &'a Node, unit: &str) -> Option<&'a str> {
     let service = unit.strip_prefix("bricklayer-compose-")?.strip_suffix(".service")?;
@@ -57,14 +53,30 @@ pub(crate) fn load_settings(node: &mut Node, unit: &str) {
     }
 }
 
-/// Simulates `query-application SERVICE`.
+/// Simulates `query-application FILE`.
 pub fn query_application(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
-    let running = call.args.first().and_then(|service| world.nodes[at].files.get(&running_settings(service)));
+    let running = call.args.first().and_then(|path| world.nodes[at].files.get(*path));
     let Some(running) = running else { return silent() };
     let [old, new] = [running.text.as_str(), call.stdin].map(|text| text.lines().collect::<BTreeSet<_>>());
-    let changed = old.symmetric_difference(&new).filter(|line| !line.starts_with('#'));
-    let keys: BTreeSet<&str> = changed.filter_map(|line| Some(line.rsplit_once('\t')?.0)).collect();
-    printed(keys.into_iter().flat_map(|it| [it, "\n"]).collect::<String>())
+    let changed: Vec<&str> =
+        old.symmetric_difference(&new).filter_map(|line| Some(line.rsplit_once('\t')?.0)).collect();
+    let key = |it: &&str| match it.strip_prefix("#\texecutable ") {
+        Some(name) => {
+            (changed.iter().filter(|other| *other == it).count() > 1).then(|| format!("{name}\tfile modes\n"))
+        }
+        None => (!it.starts_with('#')).then(|| format!("{it}\n")),
+    };
+    printed(changed.iter().filter_map(key).collect::<BTreeSet<_>>().into_iter().collect::<String>())
+}
+
+/// Simulates `query-container-files`.
+pub fn query_files(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
+    let is_listed = |path: &&String| {
+        let unit = path.strip_prefix("/etc/systemd/system/bricklayer-").filter(|it| !it.contains('/'));
+        ["/etc/bricklayer/compose/", "/etc/bricklayer/containers/"].iter().any(|it| path.starts_with(it))
+            || unit.is_some_and(|it| it.starts_with("compose-") || it.starts_with("container-"))
+    };
+    printed(world.nodes[at].files.keys().filter(is_listed).flat_map(|it| [it, "\n"]).collect::<String>())
 }
 
 /// Simulates `containers update SERVICE`.

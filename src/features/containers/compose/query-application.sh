@@ -1,7 +1,8 @@
-# query-application SERVICE: prints the container and the key of each setting on standard input that differs from the
-# one with which the application runs.
+# query-application FILE: prints the container and the key of each setting on standard input that differs from FILE.
 set -eu
 export LC_ALL=C
-running=/run/bricklayer-compose-$1/settings
-[ -e "$running" ] || exit 0
-sort -- - "$running" | uniq -u | cut -f 1,2 | sed '/^#/d' | sort -u
+[ -e "$1" ] || exit 0
+# Settings of an earlier release have no modes. Then only one such line differs, which needs no restart.
+sort -- - "$1" | uniq -u | cut -f 1,2 | awk -F '\t' '
+  $1 != "#" { print }
+  $1 == "#" && sub(/^executable /, "", $2) && seen[$2]++ { print $2 "\tfile modes" }' | sort -u

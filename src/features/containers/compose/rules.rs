@@ -2,52 +2,61 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
-use std::path::Path;
+use std::path::{Component, Path};
 
 use super::settings;
 use crate::desired::resources::Compose;
-use crate::desired::resources::application::{AppVolume, VolumeKind};
 use crate::desired::rules::services::{ServiceResource, all_resources};
-use crate::desired::{Cidr, Resource, Service, Spec};
+use crate::desired::{Cidr, Mount, Resource, Service, Spec};
 use crate::features::containers::mappings::PODMAN;
+use crate::features::containers::sources;
 use crate::model::{Findings, SpecPath};
 
 pub(crate) fn check(spec: &Spec, entry: &ServiceResource<'_>, compose: &Compose, findings: &mut Findings) {
     // The path of the resource itself leads into the Compose file.
     let (name, at) = (entry.service_name, SpecPath::of(&entry.path.0[..entry.path.0.len() - 1]));
     let earlier = || entry.service.resources[..entry.index].iter();
-    if earlier().any(|it| matches!(it, Resource::Compose(_))) {
-        let hint = "list this file in `overrides` of the first one, or give it a service of its own";
+    if let Some(first) = earlier().find_map(|it| if let Resource::Compose(it) = it { Some(it) } else { None }) {
+        let hint = match in_subfolder(&first.file, &compose.file) {
+            Some(file) => {
+                format!("remove this line, and add `include: [{file}]` to {}; or move it to a new service", first.file)
+            }
+            None => "move this line to a new service, with its own `storage` and `ip`".to_owned(),
+        };
         findings.error(at.clone(), "duplicate-unit", format!("service {name} already has a Compose file"), hint);
     }
     check_addresses(spec, entry, compose, findings);
-    let mounts: Vec<&str> = settings::mounts(spec, entry).collect();
-    if mounts.is_empty() && !earlier().any(|it| matches!(it, Resource::Mount(_))) {
-        let hint = format!("add `storage: 10GiB` to service {name}, or list a `mount` before `compose`");
-        findings.error(at, "compose-storage", "the application has no storage for its volumes", hint);
-        return;
-    }
-    for (target, volume) in compose.application.0.containers.values().flat_map(|it| &it.volumes) {
-        let is_kept =
-            mounts.iter().any(|it| Path::new(&volume.source).starts_with(it)) && !volume.source.contains("/..");
-        if volume.kind == VolumeKind::Host && !volume.read_only && !is_kept {
-            let (message, hint) = local_volume(target, volume);
-            findings.error(volume.at.clone(), "compose-storage", message, hint);
+    let Some(storage) = settings::storage(spec, entry) else {
+        if !earlier().any(|it| matches!(it, Resource::Mount(_))) {
+            let hint = format!("add `storage: 10GiB` to service {name}, or list a `mount` before `compose`");
+            findings.error(at, "compose-storage", "the application has no storage for its volumes", hint);
         }
+        return;
+    };
+    sources::check(spec, entry, findings);
+    let subfolder = |it: &Mount| it.options.iter().find(|it| it.starts_with("subdir-mount=")).cloned();
+    let is_twin = |other: &ServiceResource<'_>| {
+        matches!(other.resource, Resource::Compose(_))
+            && settings::storage(spec, other)
+                .is_some_and(|it| it.volume == storage.volume && subfolder(it) == subfolder(storage))
+    };
+    if let Some(other) = all_resources(spec).filter(|it| it.service_name != name).find(is_twin) {
+        let message =
+            format!("service {} keeps its volumes in the same folder of volume {}", other.service_name, storage.volume);
+        let hint = format!(
+            "add `storage: 10GiB` to service {name}; the data that it has so far stays in {}/compose",
+            storage.path
+        );
+        findings.error_if_new(at, "compose-shared", message, hint);
     }
 }
 
-fn local_volume(target: &str, AppVolume { source, .. }: &AppVolume) -> (String, String) {
-    let path = Path::new(source);
-    if path.starts_with("/dev") {
-        return (format!("{source} is a device"), "move this line from `volumes` to `devices`".to_owned());
-    }
-    if ["/run", "/var/run", "/proc", "/sys"].iter().any(|it| path.starts_with(it)) {
-        return (format!("{source} belongs to the node"), "add `:ro`, with which a socket still works".to_owned());
-    }
-    let folder = path.file_name().map_or("data".into(), |it| it.to_string_lossy());
-    let hint = format!("write `./{folder}:{target}`, here or in compose.override.yaml, or add `:ro`");
-    (format!("a failover would lose the files in {source}"), hint)
+/// The path of `file` from the folder of `first`, if it is in a folder below. Only then does it keep its own relative paths.
+fn in_subfolder(first: &str, file: &str) -> Option<String> {
+    let [first, file] = [first, file].map(|it| Path::new(it.trim_start_matches("./")));
+    let below = file.strip_prefix(first.parent()?).ok()?;
+    let is_plain = below.components().all(|it| matches!(it, Component::Normal(_)));
+    (is_plain && below.components().count() > 1).then(|| below.display().to_string())
 }
 
 /// The networks with a `subnet`, each with its first use.

@@ -1,7 +1,8 @@
 //! The settings of an application, as its program on the nodes reads them.
 //!
 //! Each line has a container, a key and a value in JSON, with tabs between them. A map has a line for each entry, so that
-//! a plan can name what has changed without showing a value. The lines of the container `#` concern no container.
+//! a plan can name what has changed without showing a value. The lines of the container `#` are no part of any container's
+//! definition, so the program of an earlier release ignores those that it does not know.
 
 use std::fmt::Write;
 
@@ -12,35 +13,39 @@ use serde_json::{Value, json};
 use super::FOLDER;
 use crate::desired::resources::Compose;
 use crate::desired::rules::services::ServiceResource;
-use crate::desired::{Resource, Spec};
+use crate::desired::{Mount, Resource, Spec};
 use crate::features::containers::images::wanted::WantedImage;
-use crate::features::containers::mappings;
+use crate::features::containers::{mappings, mariadb};
 use crate::model::{Concealed, ServiceName, Stdin};
 
 const FORMAT: u32 = 1;
 
-pub(super) fn path(service: &ServiceName) -> String {
+pub(crate) fn path(service: &ServiceName) -> String {
     format!("{FOLDER}/{service}")
 }
 
-/// The paths of the mounts that the application can use, beginning with the one for its volumes.
-pub(super) fn mounts<'a>(spec: &'a Spec, entry: &ServiceResource<'a>) -> impl Iterator<Item = &'a str> {
+/// The mount that has the volumes of the application.
+pub(super) fn storage<'a>(spec: &'a Spec, entry: &ServiceResource<'_>) -> Option<&'a Mount> {
     let earlier = entry.service.resources[..entry.index].iter();
     let listed = earlier.filter_map(|it| if let Resource::Mount(it) = it { Some(&it.name) } else { None });
-    listed.chain(&entry.service.needs_mounts).filter_map(|name| Some(spec.mounts.get(name)?.path.as_str()))
+    listed.chain(&entry.service.needs_mounts).find_map(|name| spec.mounts.get(name))
 }
 
 pub(super) fn text(spec: &Spec, entry: &ServiceResource<'_>, compose: &Compose) -> Stdin {
     let application = &compose.application.0;
     let mut text = format!("#\tformat\t{FORMAT}\n#\tsecrets\t{}\n", json!(application.secrets));
     for (name, container) in &application.containers {
+        let container = mariadb::with_setting(compose, container);
+        if !container.files.is_empty() {
+            _ = writeln!(text, "#\texecutable {name}\t{}", json!(container.executables));
+        }
         let ports = container.ports.iter().filter_map(|(_, it)| mappings::ports(entry, it)).flatten();
         let files = container.files.iter().map(|(path, bytes)| (path.clone(), BASE64.encode(bytes).into()));
         let mut fields = json!(container);
         fields["image"] = WantedImage::of_application(entry.service_name, compose, &container.image).name.into();
         fields["ports"] = ports.map(|it| format!("--publish={}", it.argument())).collect();
         fields["files"] = Value::Object(files.collect());
-        fields["storage"] = mounts(spec, entry).next().into();
+        fields["storage"] = storage(spec, entry).map(|it| it.path.as_str()).into();
         for (field, value) in fields.as_object().into_iter().flatten() {
             match value {
                 Value::Null => {}

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::settings;
 use crate::desired::resources::Compose;
+use crate::desired::resources::compose::unit_name;
 use crate::desired::resources::container::PROGRAM;
 use crate::desired::rules::services::{ServiceResource, all_resources};
 use crate::desired::{Resource, conditions};
@@ -15,7 +16,7 @@ use crate::model::{
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner::Assessment;
-use crate::tools::{rows, succeeded};
+use crate::tools::{node, rows, succeeded};
 
 const QUERY: Script = script!("query-application", "query-application.sh");
 /// The stop of the containers takes up to 80 s. A new volume can get many files from its image.
@@ -26,7 +27,7 @@ const MAX_KEYS: usize = 6;
 /// The keys that differ, by their container.
 type ChangedKeys = BTreeMap<String, Vec<String>>;
 
-fn query(cx: &PlanContext<'_>, entry: &ServiceResource<'_>, compose: &Compose) -> Query<ChangedKeys> {
+fn query(cx: &PlanContext<'_>, entry: &ServiceResource<'_>, compose: &Compose, file: &str) -> Query<ChangedKeys> {
     let read = |output: &Output| {
         succeeded(output, "coreutils")?;
         let mut all = ChangedKeys::new();
@@ -37,8 +38,25 @@ fn query(cx: &PlanContext<'_>, entry: &ServiceResource<'_>, compose: &Compose) -
         }
         Ok(all)
     };
-    let command = Command::reads(Program::Script(QUERY), [entry.service_name.as_str()]);
+    let command = Command::reads(Program::Script(QUERY), [file]);
     Query { command: Command { stdin: settings::text(cx.spec, entry, compose), ..command }, read }
+}
+
+/// The keys in which the spec differs from the settings for the next start. `None` unless the node has such settings.
+pub(crate) fn changes_of_file(
+    cx: &PlanContext<'_>,
+    entry: &ServiceResource<'_>,
+    compose: &Compose,
+    node: &NodeName,
+) -> Option<ChangedKeys> {
+    let path = settings::path(entry.service_name);
+    let (exists, changed) = (cx.query(node, &node::has_file(&path)), cx.query(node, &query(cx, entry, compose, &path)));
+    changed.known().filter(|_| exists.known() == Some(&true)).cloned()
+}
+
+/// Whether a container is new or removed. Each has these two keys, and no edit changes both.
+pub(crate) fn is_whole(keys: &[String]) -> bool {
+    ["storage", "restart"].iter().all(|key| keys.iter().any(|it| it == key))
 }
 
 pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
@@ -51,7 +69,8 @@ pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
             Subject::new(SubjectKind::Resource, &id),
             Sentence::new(format!("update the containers of {name}")).on(node),
         );
-        let step = match cx.query(node, &query(cx, &entry, compose)) {
+        let running = format!("/run/{}/settings", unit_name(name));
+        let step = match cx.query(node, &query(cx, &entry, compose, &running)) {
             Observed::Known(changed) if changed.is_empty() => continue,
             Observed::Pending(_) | Observed::Unknown(UnknownReason::NotAsked) => continue,
             Observed::Unknown(why) => {
@@ -109,9 +128,7 @@ fn explained(
 ) -> Step {
     let (all, mut stopped) = (&compose.application.0.containers, Vec::new());
     for (name, keys) in changed {
-        // Each container has these two keys, and no edit changes both.
-        let is_whole = ["storage", "restart"].iter().all(|key| keys.iter().any(|it| it == key));
-        let change = match (all.contains_key(name), is_whole) {
+        let change = match (all.contains_key(name), is_whole(keys)) {
             (false, _) => "removed".to_owned(),
             (true, true) => "new".to_owned(),
             (true, false) if keys.len() > MAX_KEYS => {

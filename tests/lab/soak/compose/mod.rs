@@ -63,6 +63,7 @@ impl Shop {
     fn set_version(&self, version: &str) {
         let text = format!("SHOP_VERSION={version}\nDB_PASSWORD='{PASSWORD}'\nGREETING='{GREETING}'\n");
         fs::write(self.guide.lab.path("shop/.env"), text).unwrap();
+        self.guide.lab.shell("chmod 600 shop/.env").exits(0);
     }
 
     fn get(&self, url: &str) -> FinishedCommand {
