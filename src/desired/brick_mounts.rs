@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Brick, Filesystem, Spec};
 use crate::model::{AbsPath, NodeName, VolumeName};
-use crate::tools::disks::filesystems::DIRSYNC;
+use crate::tools::disks::durability::DIRSYNC;
 use crate::tools::{gluster, systemd};
 
 pub(crate) struct BrickMount {

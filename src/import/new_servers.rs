@@ -115,13 +115,10 @@ impl SpecStart {
                 self.ask(format!("{name} has neither a blank disk nor a file system for data, with 1 GiB free"), hint);
                 (", disk: ".to_owned(), "no place for data".to_owned())
             }
-            Some(FreeSpace { path, bytes, is_blank_disk, lacks_dirsync }) => {
+            Some(FreeSpace { path, bytes, is_blank_disk }) => {
                 if *is_blank_disk {
                     let hint = "check that it is the right one, and add `--allow destructive` to the first `apply`";
                     self.ask(format!("the blank disk {path} of {name} will be formatted"), hint);
-                } else if *lacks_dirsync {
-                    let hint = format!("add that option in its /etc/fstab, and then unmount and mount {path}");
-                    self.ask(format!("{name} mounts {path} without `dirsync`, so a power cut can undo a rename"), hint);
                 }
                 // The services have their folders in /srv.
                 let folder = if path.as_str() == "/srv" { "/srv/bricks" } else { path.as_str() };
@@ -276,7 +273,7 @@ mod tests {
             "{tasks}\n{text}"
         );
         let (text, tasks) = start("name\tfs#\nfilesystem\t5000000000 rw /data\n");
-        assert!(tasks.contains("found no fence device") && tasks.contains("without `dirsync`"), "{tasks}");
+        assert!(tasks.contains("found no fence device"), "{tasks}");
         assert!(!is_valid(&text) && is_valid(&text.replace("{ip: }", "{ip: pdu}")), "{text}");
     }
 }

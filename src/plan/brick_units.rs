@@ -8,8 +8,8 @@ use crate::model::{Difference, Place, Sentence, SpecPath, Step, Verb};
 use crate::observed::boot_mounts::{self, MountGap};
 use crate::observed::brick_sources::BrickSources;
 use crate::observed::gluster::GlusterState;
-use crate::observed::{PlanContext, dirsync, systemd_units};
-use crate::tools::disks::filesystems::DIRSYNC;
+use crate::observed::{PlanContext, durability, systemd_units};
+use crate::tools::disks::durability::DIRSYNC;
 use crate::tools::{disks, node, systemd};
 
 pub(super) struct BrickUnits;
@@ -52,7 +52,7 @@ fn unit_change(cx: &PlanContext<'_>, mount: &BrickMount) -> Option<(String, Diff
     let gluster = GlusterState::observed(cx);
     gluster.brick_dir(&mount.brick.node, mount.brick.path.as_str()).filter(|dir| dir.mount == mount.path.as_str())?;
     let summary = format!("mount {} with {DIRSYNC} from the next boot", mount.path);
-    Some((summary, Difference::new("option", DIRSYNC), dirsync::updated_unit(cx, mount)?))
+    Some((summary, Difference::new("option", DIRSYNC), durability::updated_unit(cx, mount)?))
 }
 
 /// systemd leaves the mount as it is.

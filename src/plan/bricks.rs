@@ -3,6 +3,7 @@
 //! The danger is the wrong file system. A brick whose disk is not mounted is an empty directory on the root file
 //! system, and data that is written there is lost or fills the root file system. So a brick counts as ready only if it
 //! has the ID of its volume, or if it belongs to no volume yet and the spec allows its file system.
+//! That of a new brick must also keep synced changes through a power cut.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,6 +18,7 @@ use crate::model::{
 use crate::observed::PlanContext;
 use crate::observed::brick_health::{full_message, is_blank, nearly_full_message};
 use crate::observed::brick_sources::BrickSources;
+use crate::observed::durability::{self, BrickPlace};
 use crate::observed::gluster::GlusterState;
 use crate::tools::disks::{BlockDevice, BrickDir, DeviceContent, PathKind};
 use crate::tools::{disks, gluster, systemd};
@@ -28,6 +30,8 @@ impl Planner for Bricks {
         let gluster = GlusterState::observed(cx);
         for (node, bricks) in planned(cx, &gluster) {
             let devices = devices(cx, node, &bricks);
+            // A new brick needs the answer, so query it in the first round.
+            durability::of_node(cx, node);
             for (volume, brick) in bricks {
                 let planner =
                     BrickPlanner { cx, gluster: &gluster, name: volume, volume: &cx.spec.volumes[volume], brick };
@@ -124,9 +128,20 @@ impl BrickPlanner<'_> {
             );
             return found.add_step(step.provides(conditions::brick_ready(self.brick)));
         }
-        match dir.kind {
-            PathKind::Absent => self.create_directory(Some(dir), found),
-            PathKind::Dir | PathKind::Other => found.met(conditions::brick_ready(self.brick)),
+        let ready = conditions::brick_ready(self.brick);
+        if self.belongs(dir) {
+            return found.met(ready);
+        }
+        if let Some(Observed::Unknown(why)) = durability::of_node(self.cx, &self.brick.node) {
+            return found.unknown(ready, &why);
+        }
+        let place = BrickPlace::observed(self.cx, self.name, self.brick);
+        if let Some(problem) = place.as_ref().and_then(BrickPlace::problem) {
+            found.add_step(self.blocked(Verb::Place, problem.message, &problem.hint).provides(ready));
+        } else if dir.kind == PathKind::Absent || place.is_some_and(|it| it.needs_flag()) {
+            self.create_directory(Some(dir), found);
+        } else {
+            found.met(ready);
         }
     }
 
@@ -267,7 +282,7 @@ impl BrickPlanner<'_> {
         daemons
     }
 
-    /// Adds the step that creates the brick directory.
+    /// Adds the step that creates the brick directory, or gives an existing one the flag that ext4 needs.
     fn create_directory(&self, dir: Option<&BrickDir>, found: &mut Assessment) {
         let node = &self.brick.node;
         let own_file_system = dir.filter(|dir| !dir.on_root).and_then(|dir| AbsPath::new(&dir.mount).ok());
@@ -275,14 +290,18 @@ impl BrickPlanner<'_> {
             Some(_) => self.brick.path.parent(),
             None => own_file_system,
         };
+        let (action, why) = match dir.map(|dir| dir.kind) {
+            Some(PathKind::Dir) => ("prepare", Difference::state("changes of directories", "cached", "synced")),
+            _ => ("create", Difference::new("directory", self.brick.path.as_str())),
+        };
         let step = Step::run(
             &subjects::brick(self.brick),
             Verb::Make,
-            Sentence::new(format!("create brick directory {}", self.brick.path)).on(node),
+            Sentence::new(format!("{action} brick directory {}", self.brick.path)).on(node),
             Place::On(node.clone()),
             disks::make_brick(&self.brick.path, mount.as_ref()),
         )
-        .because(Difference::new("directory", self.brick.path.as_str()))
+        .because(why)
         .provides(conditions::brick_ready(self.brick))
         .provisional_if(dir.is_none() || self.gluster.volumes.known().is_none());
         let Some(step) = self.once_volumes_are_known(step, found) else { return };

@@ -2,20 +2,18 @@
 
 use super::planner::{Assessment, Planner};
 use crate::model::SpecPath;
-use crate::observed::dirsync::{self, MissingDirsync};
-use crate::observed::{PlanContext, system_disks};
+use crate::observed::{PlanContext, durability, system_disks};
 
 pub(super) struct FilesystemWarnings;
 
 impl Planner for FilesystemWarnings {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
+        // `status` needs the answers to these queries.
+        durability::of_used_bricks(cx);
         for node in cx.spec.nodes.keys() {
             for (message, hint) in system_disks::problems(cx, node) {
                 found.findings.warn(SpecPath::of(["nodes", node.as_str()]), "root-disk", message, hint);
             }
-        }
-        for MissingDirsync { volume, message, hint } in dirsync::missing(cx) {
-            found.findings.warn(SpecPath::of(["volumes", volume.as_str(), "bricks"]), "no-dirsync", message, hint);
         }
     }
 }

@@ -15,7 +15,7 @@ use crate::model::{Command, Failure, Lease, NodeName, Output, Program, Script, s
 use crate::transport::Transport;
 
 /// Takes, renews and releases a node's lease, the expiring lock that lets only one bricklayer run change the node.
-const LEASE: Script = script!("lease", "lease.sh");
+const LEASE: Script = script!("lease", "../tools/gluster/sync-store.sh", "lease.sh");
 
 /// How long a lease is valid after it was taken or renewed.
 const TTL: Duration = Duration::from_secs(60);

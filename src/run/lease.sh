@@ -44,7 +44,7 @@ case $verb in
     fi
     printf '%s\t%s\n' "$owner" "$((now + $3))" >lease.new
     mv -f lease.new lease
-    if [ "$holder" = "$owner" ]; then echo kept; fi
+    if [ "$holder" = "$owner" ]; then echo kept; else sync_glusterd_store; fi
     ;;
   release)
     [ "$holder" = "$owner" ] || exit 0

@@ -235,6 +235,7 @@ impl StateNormalizer<'_> {
                 image: _,
                 syncs_shards: _,
                 reserved_bytes: _,
+                has_dirsync_flag: _,
             } = directory;
             let volume = volume_id.as_ref().map_or("none", |id| self.volume_name(id));
             format!(

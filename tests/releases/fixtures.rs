@@ -65,6 +65,14 @@ impl Fixture {
         stdout_on_one_line(&self.run(words, spec), code)
     }
 
+    /// The bricks of the first releases lack `dirsync`. The cluster must have no other problem.
+    #[track_caller]
+    fn expect_health(&self, cluster: &str) {
+        let unsafe_bricks = if self.read(&format!("state/{cluster}/world.json")).contains("\"dirsync\":true") { 0 } else { 2 };
+        let text = self.expect(if unsafe_bricks == 0 { 0 } else { 2 }, "status", &format!("{cluster}.yaml"));
+        assert_eq!(["problem:", "without `dirsync`"].map(|it| text.matches(it).count()), [unsafe_bricks; 2], "{text}");
+    }
+
     /// Asserts that a command fails, and returns standard error on one line.
     #[track_caller]
     pub fn refusal(&self, words: &str, spec: &str) -> String {
@@ -168,6 +176,7 @@ fn take_over(fixture: &Fixture, cluster: &str) {
 
     fixture.expect(0, "apply --yes --allow disruptive", spec);
     fixture.expect(0, "plan", spec);
+    fixture.expect_health(cluster);
     assert!(fixture.json("status -o json", spec)["volumes"][0]["lockstep"].is_object());
     let service = || fixture.json("service list -o json", spec)["services"][0].clone();
     let active = service()["owner"].as_str().unwrap().to_owned();

@@ -88,6 +88,25 @@ fn make_mount_point_seals_only_an_empty_directory() {
 }
 
 #[test]
+fn query_durability_reads_the_last_mount_and_trusts_only_a_flag_that_is_older_than_the_brick() {
+    let sandbox = Sandbox::with_folders(&["brick/.glusterfs"]);
+    for (mount, flags, state) in [
+        ("xfs rw,relatime,attr2,inode64,noquota", "echo -", "-"),
+        ("xfs rw,dirsync,relatime", "echo -", "dirsync"),
+        ("xfs ro,dirsync,relatime", "echo -", "ro"),
+        ("ext4 rw,dirsync,nobarrier", "echo -", "nobarrier"),
+        ("ext4 rw,errors=remount-ro", "echo ---e- /Data", "-"),
+        ("ext4 rw", "echo -D-e- /a", "flag"),
+        ("ext4 rw", "case $3 in *.glusterfs) echo ---e- ;; *) echo -D-e- ;; esac", "-"),
+    ] {
+        sandbox.fake_program("findmnt", &format!("echo 'autofs rw /d systemd-1\n{mount} /d /dev/vdb'"));
+        sandbox.fake_program("lsattr", flags);
+        let output = sandbox.stdout(catalog::script("query-durability"), &[&sandbox.path("brick")]);
+        assert!(output.ends_with(&format!("\t{state}\tunused\n")), "{mount}: {output}");
+    }
+}
+
+#[test]
 fn query_filesystems_lists_a_disk_once_and_knows_that_btrfs_has_no_inodes() {
     let sandbox = Sandbox::new();
     for (rows, expected) in [

@@ -173,6 +173,20 @@ fn a_lease_is_not_taken_over_while_a_step_of_the_previous_run_is_active() {
 }
 
 #[test]
+fn a_new_owner_of_the_lease_makes_glusterd_sync_its_files_once() {
+    for (flags, expected) in [("---e--", 1), ("--Se--", 0)] {
+        let sandbox = Sandbox::with_folders(&["var/lib/glusterd/vols"]);
+        sandbox.fake_program("lsattr", &format!("echo {flags} /Store"));
+        sandbox.fake_program("chattr", "exit 1");
+        for _ in 0..2 {
+            assert_eq!(sandbox.status(catalog::script("lease"), &["take", "a", "100"], ""), 0);
+        }
+        let store = sandbox.path("var/lib/glusterd/");
+        assert_eq!(sandbox.read("calls").matches(&format!("chattr +S -- {store}vols {store}\n")).count(), expected);
+    }
+}
+
+#[test]
 fn lease_files_are_accessible_only_to_root() {
     let sandbox = Sandbox::new();
     fs::create_dir_all(sandbox.path("run/bricklayer")).unwrap();

@@ -55,6 +55,7 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         "getfattr" if has("attr") => brick_queries::getfattr,
         "query-devices" => queries::query_devices,
         "query-filesystems" => queries::query_filesystems,
+        "query-durability" => queries::query_durability,
         "query-uuids" => queries::query_uuids,
         "query-names" => queries::query_names,
         "query-ports" => queries::query_ports,

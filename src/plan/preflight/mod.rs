@@ -19,9 +19,9 @@ use super::roles::PlanRoles;
 use super::safety::Rule;
 use crate::desired::{packages, subjects};
 use crate::model::{ClusterName, NodeName, Request, Step, Verb};
-use crate::observed::PlanContext;
 use crate::observed::corosync::CorosyncState;
 pub(crate) use crate::observed::pacemaker::is_new_cluster;
+use crate::observed::{PlanContext, durability};
 use crate::tools::gluster;
 pub(super) use stopped::leave_stopped;
 
@@ -38,6 +38,9 @@ pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
             obstacles.extend(addresses::loopback(cx, node));
             obstacles.extend(addresses::invalid_peer_name(cx, node));
             obstacles.extend(ports::closed(cx, corosync.as_ref(), node, &mut found.findings));
+        }
+        for (index, it) in durability::of_new_bricks(cx).into_iter().enumerate() {
+            obstacles.push(obstacle::obstacle(it.node, "disk", it.message, it.hint).part(format!("disk-{index}")));
         }
         obstacles.extend(PlanRoles::get().cluster_checks.iter().flat_map(|feature| feature.obstacles(cx)));
         if cx.intent.request.is_none() {

@@ -1,17 +1,21 @@
-//! The part of `status` about local file systems: room for the daemons, and the mount options of bricks.
+//! The part of `status` about local file systems: room for the daemons, and the durability of bricks.
 
-use crate::model::{Observed, Status, UnknownReason};
-use crate::observed::{PlanContext, dirsync, system_disks};
+use crate::model::{Observed, UnknownReason};
+use crate::observed::{PlanContext, durability, system_disks};
 use crate::tools::disks::filesystems;
 
-pub(super) fn check(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>, unknown: &mut Vec<String>) {
+pub(super) fn check(cx: &PlanContext<'_>, degraded: &mut Vec<String>, unknown: &mut Vec<String>) {
     for node in cx.spec.nodes.keys().filter(|node| cx.answers(node)) {
         degraded.extend(system_disks::problems(cx, node).iter().map(|(message, hint)| format!("{message}: {hint}")));
         if let Observed::Unknown(why) = cx.query(node, &filesystems::query())
             && why != UnknownReason::NotAsked
         {
             unknown.push(format!("the state of a root disk is unknown: {why}"));
+        } else if let Some(Observed::Unknown(why)) = durability::of_node(cx, node)
+            && why != UnknownReason::NotAsked
+        {
+            unknown.push(format!("the file systems of the bricks are unknown: {why}"));
         }
     }
-    status.notices.extend(dirsync::missing(cx).iter().map(|it| format!("{}: {}", it.message, it.hint)));
+    degraded.extend(durability::of_used_bricks(cx).iter().map(|it| format!("{}: {}", it.message, it.hint)));
 }

@@ -78,7 +78,7 @@ pub(super) fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: 
     if !has_other_manager {
         let first = degraded.len();
         degraded.extend(spec_errors::problems(cx));
-        disks::check(cx, status, &mut degraded, &mut unknown);
+        disks::check(cx, &mut degraded, &mut unknown);
         boot::check(cx, &mut degraded, &mut status.notices);
         roles.parts.iter().for_each(|feature| feature.add_status(cx, status, &mut degraded));
         status.separate_problems.extend_from_slice(&degraded[first..]);

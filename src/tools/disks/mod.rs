@@ -1,5 +1,6 @@
 //! Reads and prepares the block devices and the brick directories of a node.
 
+pub mod durability;
 pub mod filesystems;
 
 use std::collections::BTreeMap;
@@ -164,7 +165,7 @@ pub fn format(device: &AbsPath, filesystem: &str) -> Command {
     Command::changes(Program::Script(FORMAT_DEVICE), [device.as_str(), filesystem])
 }
 
-/// Creates the directory of a brick. If `mount` is given, this fails unless something is mounted there.
+/// Creates the directory of a brick, and on ext4 makes it sync its directories. If `mount` is given, this fails unless something is mounted there.
 #[must_use]
 pub fn make_brick(path: &AbsPath, mount: Option<&AbsPath>) -> Command {
     let mount = mount.map_or("-", AbsPath::as_str);

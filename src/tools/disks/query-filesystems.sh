@@ -1,4 +1,4 @@
-# query-filesystems: prints the room for the state and the logs of daemons, and the mounts that sync their directories.
+# query-filesystems: prints the room for the state and the logs of daemons.
 set -eu
 room=$(df -k --output=size,avail,itotal,iavail,target -- /tmp /var/lib /var/log)
 printf '%s\n' "$room" | awk -v OFS='\t' '
@@ -8,5 +8,4 @@ printf '%s\n' "$room" | awk -v OFS='\t' '
   FNR > 2 && !seen[$5]++ {
     print "system", $5, $1, $2, ($3 + 0 ? $4 : "-"), (options[$5] ~ /,(ro|emergency_ro),/ ? "ro" : "rw")
   }
-  END { for (mount in options) if (options[mount] ~ /,(dirsync|sync|wsync),/) print "dirsync", mount }
 ' /proc/self/mounts -

@@ -78,3 +78,6 @@ case $family in
     exit 1
     ;;
 esac
+status=$?
+sync_glusterd_store
+exit "$status"

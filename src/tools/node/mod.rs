@@ -20,7 +20,8 @@ const QUERY_PORTS: Script = script!("query-ports", "query-ports.sh");
 const WRITE_FILE: Script = script!("write-file", "put.sh", "write-file.sh");
 pub(crate) const REMOVE_FILE: Script = script!("remove-file", "remove-file.sh");
 const WRITE_HOSTS: Script = script!("write-hosts", "put.sh", "write-hosts.sh");
-pub(crate) const INSTALL_PACKAGES: Script = script!("install-packages", "install-packages.sh");
+pub(crate) const INSTALL_PACKAGES: Script =
+    script!("install-packages", "../gluster/sync-store.sh", "install-packages.sh");
 /// Allows services to start again after an interrupted `install-packages`.
 const RELEASE_HOLD: Script = script!("release-hold", "release-hold.sh");
 const RETIRE_BACKUPS: Script = script!("retire-backups", "retire-backups.sh");

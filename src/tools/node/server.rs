@@ -33,7 +33,6 @@ pub struct FreeSpace {
     pub path: AbsPath,
     pub bytes: u64,
     pub is_blank_disk: bool,
-    pub lacks_dirsync: bool,
 }
 
 #[must_use]
@@ -88,11 +87,5 @@ fn space(line: &str) -> Option<FreeSpace> {
         [bytes, options, path] if options.starts_with("rw") => (bytes, Some(options), path),
         _ => return None,
     };
-    let lacks_dirsync = options.is_some_and(|all| !all.split(',').any(|it| ["dirsync", "sync"].contains(&it)));
-    Some(FreeSpace {
-        path: AbsPath::new(path).ok()?,
-        bytes: bytes.parse().ok()?,
-        is_blank_disk: options.is_none(),
-        lacks_dirsync,
-    })
+    Some(FreeSpace { path: AbsPath::new(path).ok()?, bytes: bytes.parse().ok()?, is_blank_disk: options.is_none() })
 }

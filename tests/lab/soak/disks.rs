@@ -48,7 +48,7 @@ fn a_deployed_brick_gets_dirsync_at_a_reboot_and_then_keeps_a_synced_rename() {
     let before = lab.sh("node02", MOUNT_AND_BRICK);
     cluster.run("apply --yes").exits(0).prints("with dirsync from the next boot");
     assert_eq!(lab.sh("node02", MOUNT_AND_BRICK), before);
-    cluster.run("status").exits(0).prints("node reboot --only node02");
+    cluster.run("status").exits(2).prints("node reboot --only node02");
     cluster.run("node reboot --only node02 --yes").exits(0);
     assert!(!cluster.run("status -v").exits(0).stdout.contains("dirsync"));
 
@@ -58,6 +58,44 @@ fn a_deployed_brick_gets_dirsync_at_a_reboot_and_then_keeps_a_synced_rename() {
     );
     blackout(lab);
     assert_eq!(NODES.map(|node| lab.sh(node, "cat /disk/brick/file")), ["new\n"; 2]);
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_new_brick_on_an_ordinary_mount_keeps_a_synced_rename_and_glusterd_its_files() {
+    let lab = Lab::up(&NODES);
+    let volume = VOLUME.replace(", device: /dev/vdc", "").replace(", filesystem: ext4", "");
+    let cluster = TunedCluster { spec: lab.spec(&NODES, &volume), lab, nodes: &NODES };
+    let lab = &cluster.lab;
+    for (node, kind) in NODES.into_iter().zip(["xfs", "ext4"]) {
+        let line = format!("/dev/vdc /disk {kind} defaults 0 0");
+        lab.sh(node, &format!("mkfs.{kind} -q /dev/vdc && mkdir /disk && echo {line} >>/etc/fstab && mount /disk"));
+    }
+    let refused = cluster.run("apply --yes").stdout;
+    let hint = refused.split('`').find(|part| part.starts_with("sed ")).unwrap_or_else(|| panic!("{refused}"));
+    lab.sh("node02", "test ! -e /disk/brick");
+    lab.sh("node01", hint);
+    cluster.run("apply --yes").exits(0);
+    cluster.run("status").exits(0);
+
+    lab.sh("node02", "! findmnt -O dirsync /disk");
+    for node in NODES {
+        lab.sh(node, "sync -f /etc");
+    }
+    lab.sh("node01", "mkdir /data/a && cd /data/a && echo old >file && echo new >next && sync file next && sleep 3");
+    lab.sh("node01", "cd /data/a && mv next file && sync .");
+    blackout(lab);
+    assert_eq!(NODES.map(|node| lab.sh(node, "cat /disk/brick/a/file")), ["new\n"; 2]);
+
+    // No lease ends after this change, so nothing syncs it.
+    lab.wait_until(
+        "node01",
+        "gluster peer status | grep -q '(Connected)' && gluster volume set data network.ping-timeout 17",
+    );
+    blackout(lab);
+    for node in NODES {
+        lab.sh(node, "cd /var/lib/glusterd/vols/data && grep -q ping-timeout=17 info && grep -q 'ping-timeout 17' trusted-*fuse.vol");
+    }
 }
 
 #[test]

@@ -66,7 +66,8 @@ fn empty(command: &Command) -> Output {
         "query-node" => query_node(command, "-"),
         "query-bricks" => lines(&|path| format!("{path}\tabsent\t/b\town\t-\t-\t-\t1000000\t900000\t-\n")),
         "query-names" => lines(&|name| format!("{name}\t10.9.0.1\n")),
-        "query-filesystems" => success("system\t/\t9000000\t8000000\t500000\trw\ndirsync\t/b\n"),
+        "query-filesystems" => success("system\t/\t9000000\t8000000\t500000\trw\n"),
+        "query-durability" => lines(&|path| format!("{path}\t/b\t/dev/vdb\txfs\tdirsync\tunused\n")),
         "query-host" => success(""),
         "query-ports" => lines(&|port| format!("{port}\topen\n")),
         "query-mount-points" => lines(&|path| format!("{path}\tabsent\n")),
@@ -169,7 +170,7 @@ impl ConvergedAnswers {
             ("query-mount-points", _) => {
                 success(command.args.iter().map(|path| format!("{path}\tmounted\n")).collect::<Vec<_>>().concat())
             }
-            ("query-filesystems", _) => empty(command),
+            ("query-filesystems" | "query-durability", _) => empty(command),
             ("cibadmin", _) => failure(127, ""),
             ("gluster", "list") => self.pool(node),
             ("gluster", "info") => success(self.volumes.clone()),

@@ -24,6 +24,11 @@ pub fn make_brick(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
         return failed(1, format!("mkdir: cannot create directory '{path}': File exists\n"));
     }
     node.make_directories(path);
+    let needs_flag =
+        node.mounts.get(node.mount_of(path)).map_or(node.root.kind == "ext4", |it| it.fstype == "ext4" && !it.dirsync);
+    if let Some(directory) = node.directory_mut(path) {
+        directory.has_dirsync_flag |= needs_flag;
+    }
     silent()
 }
 

@@ -97,6 +97,9 @@ pub struct Directory {
     /// Whether the shards on the brick have the flag for synced writes, or will inherit it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub syncs_shards: bool,
+    /// Whether it has the flag `chattr +D`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_dirsync_flag: bool,
     /// How large the image can become without new shards.
     #[serde(default)]
     pub reserved_bytes: u64,

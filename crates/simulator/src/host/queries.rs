@@ -43,18 +43,37 @@ pub fn query_node(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     printed(text)
 }
 
-/// Simulates the script `query-filesystems`, which prints the room on the root disk and the mounts with `dirsync`.
+/// Simulates the script `query-filesystems`, which prints the room on the root disk.
 pub fn query_filesystems(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     let node = &world.nodes[at];
     let (size, free) = node.filesystem("/").map_or((0, 0), |root| (root.size_kb, root.free_kb));
     let inodes = if node.host.root_fault == Some(RootFault::NoInodes) { 0 } else { 1_900_000 };
     let access = if node.host.root_fault == Some(RootFault::ReadOnly) { "ro" } else { "rw" };
     let tmp = if free < 1024 || inodes == 0 { "full\t/tmp\n" } else { "" };
-    let mut text = format!("{tmp}system\t/\t{size}\t{free}\t{inodes}\t{access}\n");
-    for (path, _) in node.mounts.iter().filter(|(_, mount)| mount.dirsync) {
-        text.extend(["dirsync\t", path, "\n"]);
-    }
-    printed(text)
+    printed(format!("{tmp}system\t/\t{size}\t{free}\t{inodes}\t{access}\n"))
+}
+
+/// Simulates the script `query-durability PATH...`, which prints the file system of each brick.
+pub fn query_durability(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    let node = &world.nodes[at];
+    let line = |path: &&str| {
+        let (at, directory) = (node.mount_of(path), node.directory(path));
+        let (source, kind, dirsync) = match node.mounts.get(at) {
+            Some(mount) => (mount.source.as_str(), &mount.fstype, mount.dirsync),
+            None => ("/dev/vda", &node.root.kind, false),
+        };
+        let has_flag = directory.is_some_and(|it| it.has_dirsync_flag);
+        let state = if dirsync {
+            "dirsync"
+        } else if has_flag {
+            "flag"
+        } else {
+            "-"
+        };
+        let usage = if directory.is_some_and(|it| it.indexed) { "used" } else { "unused" };
+        format!("{path}\t{at}\t{source}\t{kind}\t{state}\t{usage}\n")
+    };
+    printed(call.args.iter().map(line).collect::<String>())
 }
 
 /// Simulates the script `query-devices DEVICE...`, which prints each block device's file system type and mount point.

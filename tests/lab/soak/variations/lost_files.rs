@@ -28,6 +28,11 @@ mounts:
   arbited: {volume: arbited, path: /mnt/arbited, nodes: [node01]}
 ";
 
+const WITHOUT_DIRSYNC: &str = "\
+systemctl stop glusterd && kill $(cat /run/gluster/vols/*/*glvol00*.pid) && sync
+until umount /glvol00; do sleep 0.2; done
+mount /dev/vdb /glvol00 && ! findmnt -O dirsync /glvol00 && systemctl start glusterd";
+
 fn in_each_volume(lab: &Lab, command: &str) {
     lab.sh("node01", &format!("for name in {}; do (cd /mnt/$name && {command}) & done; wait", VOLUMES.join(" ")));
 }
@@ -36,9 +41,10 @@ fn in_each_volume(lab: &Lab, command: &str) {
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn apply_restores_new_files_that_a_power_cut_lost_on_one_replica() {
     let lab = Lab::up(&NODES);
-    // With `dirsync`, the brick would keep the names of the new files.
-    lab.sh("node02", "umount /glvol00 && mount /dev/vdb /glvol00 && ! findmnt -O dirsync /glvol00");
     let spec = lab.spec(&NODES, BODY);
+    lab.apply(&spec).exits(0);
+    // With `dirsync`, the brick would keep the names of the new files. The next boot restores the option.
+    lab.sh("node02", WITHOUT_DIRSYNC);
     lab.apply(&spec).exits(0);
 
     in_each_volume(&lab, "mkdir -p new/folder && echo before | tee 'a file' new/folder/file");

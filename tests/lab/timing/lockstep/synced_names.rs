@@ -5,7 +5,7 @@ use super::faults::Fault;
 use crate::lab::timing::failover::NODES;
 
 /// No client runs, because the `fsync` of any file would save the rename too. This is the last test of its cluster, so
-/// it does not wait for the resync. It fails with `LAB_BRICK_OPTIONS=defaults`, which leaves out `dirsync`.
+/// it does not wait for the resync.
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_synced_rename_survives_a_blackout() {
