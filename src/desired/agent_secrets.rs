@@ -73,6 +73,6 @@ fn own_path(device: &FenceDeviceName, option: &str) -> String {
     format!("/etc/bricklayer/secrets/{device}.{option}")
 }
 
-fn cib_secret_path(resource: &str, parameter: &str) -> String {
+pub(crate) fn cib_secret_path(resource: &str, parameter: &str) -> String {
     format!("{CIB_SECRETS}/{resource}/{parameter}")
 }

@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 
 use super::{
     backups, containers, controls, dependencies, directories, images, lockstep, mariadb, nfs, notify, package_scratch,
-    postgresql, samba, supervisor, tls, verify, watchdog,
+    postgresql, program_files, samba, supervisor, tls, verify, watchdog,
 };
 use crate::drill;
 use crate::tools::corosync::join_unit;
@@ -41,6 +41,7 @@ const ALL: &[Installation] = &[
     mariadb::INSTALLATION,
     samba::INSTALLATION,
     nfs::INSTALLATION,
+    program_files::former_secrets::INSTALLATION,
     containers::INSTALLATION,
     verify::program::INSTALLATION,
     backups::program::INSTALLATION,

@@ -232,6 +232,7 @@ impl Roles for PlanRoles {
             &FollowsShapes(Lockstep),
             &verify::planner::VerifyTimers,
             &program_files::activation::assess,
+            &program_files::former_secrets::assess,
             &containers::compose::update::assess,
             &containers::leftovers::assess,
             &HealthChecks,

@@ -57,6 +57,8 @@ const SAFE_PROGRAMS: &[&str] = &[
     "convert-database",
     "drop-nfs-option",
     "set-role-password",
+    "mark-roles",
+    "lock-role",
     "set-database-owner",
     "make-extension",
     "set-readers",

@@ -109,6 +109,8 @@ const SCRIPTS_WITHOUT_STEPS: &[&str] = &[
     "check-settings",
     "check-password",
     "set-role-password",
+    "mark-roles",
+    "lock-role",
     "set-database-owner",
     "query-extensions",
     "make-extension",
@@ -185,6 +187,7 @@ const SCRIPTS_WITHOUT_STEPS: &[&str] = &[
     // They need a program with its packages. The lab's tests of programs run them.
     "query-accounts",
     "make-account",
+    "query-secret-files",
     "check-program-file",
     "change-program-file",
     "query-changes",

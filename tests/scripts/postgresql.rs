@@ -189,6 +189,25 @@ const VERIFIER: &str = "SCRAM-SHA-256$4096:aGRUFMn+is0op0bhAz/ZIw==$GSMdL/JyRYjI
 
 #[test]
 #[ignore = "needs root and PostgreSQL"]
+fn a_locked_role_loses_its_login_and_the_superuser_only_its_password() {
+    let server = Server::start();
+    let run = |script, roles: &[&str]| assert_eq!(server.run_script(catalog::script(script), roles, VERIFIER).0, 0);
+    let args = [USER, &server.bin, PORT, &server.data_dir(), &server.config_file()];
+    let has = |line: &str| server.sandbox.stdout(catalog::script("query-catalog"), &args).contains(line);
+    for role in ["my-app", USER] {
+        run("set-role-password", &[role]);
+        assert!(has(&format!("managed\t{role}\n")));
+        run("lock-role", &[role]);
+        assert!(has(&format!("role\t{role}\t-\n")) && !has(&format!("managed\t{role}\n")));
+    }
+    run("mark-roles", &["missing", "my-app"]);
+    assert!(has("managed\tmy-app\n"));
+    run("set-role-password", &["my-app"]);
+    assert!(has("role\tmy-app\t4096:"));
+}
+
+#[test]
+#[ignore = "needs root and PostgreSQL"]
 fn roles_and_databases_are_created_without_logging_password_verifiers() {
     let server = Server::start();
     server.configure("log_statement = 'all'\nlog_min_duration_statement = 0\nlog_min_error_statement = 'debug5'\n");

@@ -64,8 +64,8 @@ pub struct Postgresql {
     /// lets local users log in under their own name always comes first.
     #[serde(default)]
     pub access: Vec<String>,
-    /// Roles with a password, by name. bricklayer creates them and updates their passwords. It never changes other
-    /// roles, and never drops a role.
+    /// Roles with a password, by name. bricklayer creates them and updates their passwords. A role that you
+    /// remove loses its login, and keeps its tables. bricklayer never changes other roles.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub roles: BTreeMap<SqlName, SqlRole>,
     /// Databases, by name. bricklayer creates them and updates their owners and readers. It never changes other

@@ -11,6 +11,7 @@ const CHECK: Script = script!("check-program-file", "scripts/check-program-file.
 const CHANGE: Script =
     script!("change-program-file", "../../tools/node/put.sh", "scripts/run.sh", "scripts/change-program-file.sh");
 const QUERY_CHANGES: Script = script!("query-changes", "scripts/run.sh", "scripts/query-changes.sh");
+const QUERY_SECRETS: Script = script!("query-secret-files", "scripts/query-secret-files.sh");
 const RESTART: Script = script!("restart-program", "scripts/restart-program.sh");
 const RELOAD: Script =
     script!("reload-program", "../../tools/logs/cause.sh", "scripts/run.sh", "scripts/reload-program.sh");
@@ -70,6 +71,15 @@ fn read_file(output: &Output) -> Result<FileOnNode, ReadError> {
         Some(("other", _)) => FileOnNode::Other,
         _ => return Err(ReadError::Garbled("expected the state of a file".to_owned())),
     })
+}
+
+/// The password files of MariaDB and Samba that a node has, and those of `paths`.
+pub(super) fn secret_files<'a>(paths: impl IntoIterator<Item = &'a str>) -> Query<Vec<AbsPath>> {
+    let read = |output: &Output| {
+        succeeded(output, "coreutils")?;
+        Ok(output.stdout.lines().filter_map(|line| AbsPath::new(line).ok()).collect())
+    };
+    Query { command: Command::reads(Program::Script(QUERY_SECRETS), paths), read }
 }
 
 fn word(action: OnChange) -> &'static str {

@@ -2,6 +2,7 @@
 
 pub(super) mod activation;
 mod commands;
+pub(super) mod former_secrets;
 mod planner;
 mod rules;
 pub(super) mod state;

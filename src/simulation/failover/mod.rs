@@ -13,6 +13,7 @@ mod durable_defaults;
 mod fence_devices;
 mod fence_record;
 mod filesystems;
+mod former_logins;
 mod gaps;
 mod images;
 mod links;

@@ -55,7 +55,8 @@ pub fn query_catalog(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
     let databases = database.iter().flat_map(|database| &database.databases).map(owner);
     let groups = database.iter().flat_map(|database| &database.readers);
     let readers = groups.flat_map(|(group, roles)| roles.iter().map(move |role| format!("reader\t{group}\t{role}\n")));
-    printed(settings.chain(sizes).chain(roles).chain(databases).chain(readers).collect::<String>())
+    let managed = database.iter().flat_map(|database| &database.managed).map(|role| format!("managed\t{role}\n"));
+    printed(settings.chain(sizes).chain(roles).chain(databases).chain(readers).chain(managed).collect::<String>())
 }
 
 fn megabytes(size: &str) -> Option<u64> {
@@ -115,7 +116,27 @@ pub fn set_role_password(world: &mut World, at: &NodeName, call: &Call<'_>) -> O
     if !verifier.starts_with("SCRAM-SHA-256$") {
         return failed(1, "standard input is not a SCRAM-SHA-256 verifier\n");
     }
-    change(world, at, port, |database| _ = database.roles.insert((*role).to_owned(), verifier))
+    change(world, at, port, |database| {
+        database.roles.insert((*role).to_owned(), verifier);
+        database.managed.insert((*role).to_owned());
+    })
+}
+
+/// Simulates `mark-roles USER BIN PORT ROLE...`.
+pub fn mark_roles(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    let [_user, _bin, port, roles @ ..] = call.args else { return failed(2, "mark-roles: parameter not set\n") };
+    change(world, at, port, |data| {
+        data.managed.extend(data.roles.keys().filter(|role| roles.contains(&role.as_str())).cloned());
+    })
+}
+
+/// Simulates `lock-role USER BIN PORT ROLE`.
+pub fn lock_role(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    let [_user, _bin, port, role] = call.args else { return failed(2, "lock-role: parameter not set\n") };
+    change(world, at, port, |data| {
+        data.roles.entry((*role).to_owned()).and_modify(String::clear);
+        data.managed.remove(*role);
+    })
 }
 
 /// Simulates `set-database-owner USER BIN PORT DATABASE OWNER [LOCALE]`.

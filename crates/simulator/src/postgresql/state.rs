@@ -15,9 +15,15 @@ pub struct DataDirectory {
     /// The lines that were appended to the `postgresql.conf` in the data directory.
     #[serde(default)]
     pub config: String,
-    /// Roles that can log in, with their password verifiers.
+    /// Roles with their password verifiers. That of a role without a login is empty.
     #[serde(default)]
     pub roles: BTreeMap<String, String>,
+    /// The members of the role `bricklayer_managed`.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub managed: BTreeSet<String>,
+    /// The tables of MariaDB with another engine than `InnoDB`.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub unsafe_tables: BTreeSet<String>,
     /// Databases with their owners.
     #[serde(default)]
     pub databases: BTreeMap<String, String>,

@@ -16,6 +16,16 @@ fn current_run(node: &Node, resource: &str) -> Option<String> {
     node.resources.get(resource).map(|started| started.since_ms.to_string())
 }
 
+/// Simulates `query-secret-files PATH...`.
+pub fn query_secrets(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    let is_password = |path: &str| {
+        let names: Vec<&str> = path.strip_prefix("/etc/bricklayer/").unwrap_or_default().split('/').collect();
+        matches!(names[..], ["mariadb", _, "passwords", _] | ["samba", "passwords", _])
+    };
+    let paths = world.nodes[at].files.keys().filter(|path| is_password(path) || call.args.contains(&path.as_str()));
+    printed(paths.flat_map(|path| [path, "\n"]).collect::<String>())
+}
+
 /// Simulates `check-program-file PATH MODE OWNER public|secret`.
 pub fn check(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [path, mode, owner, kind] = call.args else { return failed(2, "check-program-file: parameter not set\n") };

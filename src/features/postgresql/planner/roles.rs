@@ -1,8 +1,8 @@
 //! Plans the `PostgreSQL` roles and databases in the spec, with their passwords, owners and readers. Never drops any,
-//! and leaves those outside the spec alone.
+//! and leaves those alone that were never in the spec. A role that has left the spec loses its login.
 
 use crate::desired::conditions;
-use crate::desired::resources::postgresql::{SqlDatabase, SqlRole};
+use crate::desired::resources::postgresql::{SqlDatabase, SqlRole, USER};
 use crate::features::postgresql::server::{self, Catalog, PortOwner, ServerPrograms};
 use crate::features::postgresql::state::Database;
 use crate::model::{
@@ -31,7 +31,13 @@ pub(super) fn assess_running(
     catalog: &Catalog,
     found: &mut Assessment,
 ) {
-    DatabaseServer { database, node, programs, catalog: Some(catalog) }.assess(found);
+    let server = DatabaseServer { database, node, programs, catalog: Some(catalog) };
+    server.assess(found);
+    // The saved copy of an omitted service has no roles.
+    if !database.cx.spec.services[database.name].is_omitted {
+        server.mark_roles(catalog, found);
+        server.lock_former_roles(catalog, found);
+    }
 }
 
 /// Plans provisional steps for the roles and databases of a new service whose server does not run yet. Only warns if
@@ -133,6 +139,35 @@ impl DatabaseServer<'_> {
         } else {
             step
         });
+    }
+
+    /// A role that got its password from an earlier release or from a user lacks the mark.
+    fn mark_roles(&self, catalog: &Catalog, found: &mut Assessment) {
+        let Database { name: service, desired, .. } = self.database;
+        let is_unmarked = |role: &&str| catalog.roles.contains_key(*role) && !catalog.managed.contains(*role);
+        let roles: Vec<&str> = desired.roles.keys().map(SqlName::as_str).filter(is_unmarked).collect();
+        if roles.is_empty() {
+            return;
+        }
+        let subject = Subject::new(SubjectKind::Role, format!("{service}=managed"));
+        let summary = Sentence::new("record which roles are in the spec").of_service(service);
+        let step = self.step(&subject, summary, server::mark_roles(self.programs, desired.port, &roles));
+        found.add_step(step.because(Difference::new("roles", roles.join(", "))));
+    }
+
+    fn lock_former_roles(&self, catalog: &Catalog, found: &mut Assessment) {
+        let Database { name: service, desired, .. } = self.database;
+        let marked = catalog.managed.iter().filter_map(|role| SqlName::new(role.as_str()).ok());
+        for role in marked.filter(|role| !desired.roles.contains_key(role)) {
+            let lost = if role.as_str() == USER { "password" } else { "login" };
+            let summary = Sentence::new(format!("remove the {lost} of role {role}")).of_service(service);
+            let command = server::lock_role(self.programs, desired.port, &role);
+            let step = self.step(&subject(SubjectKind::Role, service, &role), summary, command);
+            let impact = format!("clients that log in as {role} are locked out, unless you add it to `roles` again");
+            found.add_step(
+                step.because(Difference::ended(lost, "in the spec before")).at_risk(Risk::Disruptive, impact),
+            );
+        }
     }
 
     fn database(&self, name: &SqlName, desired @ SqlDatabase { owner, .. }: &SqlDatabase, found: &mut Assessment) {

@@ -327,7 +327,7 @@ fn a_restart_shows_each_setting_that_needs_it_with_both_values() {
 
 #[test]
 fn only_roles_and_databases_of_the_spec_are_changed() {
-    let catalog = "role\tsame\t4096:c2FsdA==\nrole\tchanged\t-\nrole\tforeign\t-\ndatabase\tshop\tsame\n\
+    let catalog = "managed\tsame\nmanaged\tchanged\nrole\tsame\t4096:c2FsdA==\nrole\tchanged\t-\nrole\tforeign\t-\ndatabase\tshop\tsame\n\
                    database\tmoved\tforeign\ndatabase\tforeign\tforeign\n";
     let found = reporting(catalog).found;
     let summary = |step: &Step| (step.summary.to_string(), step.why.clone());

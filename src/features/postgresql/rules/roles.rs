@@ -10,6 +10,9 @@ pub(super) fn check_roles(server: &Postgresql, path: &SpecPath, findings: &mut F
         if role.as_str().starts_with("pg_") || matches!(role.as_str(), "public" | "none") {
             let message = format!("PostgreSQL reserves the name `{role}`");
             findings.error(path.at("roles").at(role), "reserved-name", message, "name the role after its application");
+        } else if role.as_str() == "bricklayer_managed" {
+            let message = "bricklayer marks the roles of the spec with this role";
+            findings.error(path.at("roles").at(role), "reserved-name", message, "name the role after its application");
         }
     }
     for (database, written) in &server.databases {

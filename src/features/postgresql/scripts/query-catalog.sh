@@ -40,6 +40,9 @@ from pg_database where datname !~ '\s' order by datname;
 select 'reader', g.rolname, m.rolname
 from pg_auth_members join pg_roles g on g.oid = roleid join pg_roles m on m.oid = member
 where g.rolname ~ '^bricklayer_read_\S*$' and m.rolname !~ '\s' order by 2, 3;
+select 'managed', m.rolname
+from pg_auth_members join pg_roles g on g.oid = roleid join pg_roles m on m.oid = member
+where g.rolname = 'bricklayer_managed' and m.rolname !~ '\s' order by 2;
 SQL
 
 # With an invalid value in FILE, the server keeps running, but cannot start again on any node.

@@ -3,11 +3,13 @@
 set -eu
 read_verifier
 {
+  managed_sql
   verifier_sql
   cat <<'SQL'
 begin;
 select format('create role %I', :'role') where not exists (select from pg_roles where rolname = :'role') \gexec
 alter role :"role" login password :'verifier';
+grant bricklayer_managed to :"role";
 commit;
 SQL
 } | sql "$1" "$2" "$3" role="$4"

@@ -24,8 +24,12 @@ const SET_ROLE_PASSWORD: Script = script!(
     "../scripts/sql.sh",
     "../scripts/unlogged.sh",
     "../scripts/verifier.sh",
+    "../scripts/managed.sh",
     "../scripts/set-role-password.sh"
 );
+const MARK_ROLES: Script =
+    script!("mark-roles", "../scripts/sql.sh", "../scripts/managed.sh", "../scripts/mark-roles.sh");
+const LOCK_ROLE: Script = script!("lock-role", "../scripts/sql.sh", "../scripts/lock-role.sh");
 const SET_DATABASE_OWNER: Script =
     script!("set-database-owner", "../scripts/sql.sh", "../scripts/set-database-owner.sh");
 const QUERY_EXTENSIONS: Script = script!("query-extensions", "../scripts/sql.sh", "../scripts/query-extensions.sh");
@@ -51,6 +55,8 @@ pub struct Catalog {
     /// The roles. The value is the iteration count and the salt of the role's SCRAM hash, or `None` if the role cannot
     /// log in with a password.
     pub roles: BTreeMap<String, Option<String>>,
+    /// The roles that are or were in the spec, and that bricklayer has not locked.
+    pub managed: BTreeSet<String>,
     /// The owner of each database.
     pub databases: BTreeMap<String, String>,
     /// The members of each [`reader_group`] that has any.
@@ -86,6 +92,7 @@ fn read(output: &Output) -> Result<Catalog, ReadError> {
             ["overridden", name, value] => drop(catalog.overridden.insert(name.to_owned(), value.to_owned())),
             ["rejected", reason] => catalog.rejected = Some(reason.to_owned()),
             ["role", name, salt] => drop(catalog.roles.insert(name.to_owned(), field(salt)?)),
+            ["managed", name] => _ = catalog.managed.insert(name.to_owned()),
             ["database", name, owner] => drop(catalog.databases.insert(name.to_owned(), owner.to_owned())),
             ["reader", group, role] => _ = catalog.readers.entry(group.to_owned()).or_default().insert(role.to_owned()),
             _ => return Err(ReadError::Garbled(format!("`{line}` in the catalog of a database server"))),
@@ -127,6 +134,17 @@ pub fn set_role_password(programs: &ServerPrograms, port: u16, role: &SqlName, p
     let port = port.to_string();
     let args = args(programs, &port, &[role.as_str()]);
     Command::changes(Program::Script(SET_ROLE_PASSWORD), args).with_verifier(password.clone(), None)
+}
+
+/// Adds `roles` to [`Catalog::managed`].
+#[must_use]
+pub fn mark_roles(programs: &ServerPrograms, port: u16, roles: &[&str]) -> Command {
+    Command::changes(Program::Script(MARK_ROLES), args(programs, &port.to_string(), roles))
+}
+
+#[must_use]
+pub fn lock_role(programs: &ServerPrograms, port: u16, role: &SqlName) -> Command {
+    Command::changes(Program::Script(LOCK_ROLE), args(programs, &port.to_string(), &[role.as_str()]))
 }
 
 /// Creates `database` if it does not exist, and sets its owner.

@@ -18,8 +18,8 @@ use crate::tools::node::{Family, NodeFacts};
 use crate::tools::{field, rows, succeeded};
 
 pub use catalog::{
-    Catalog, catalog, database_setup, make_extension, missing_grants, password, reader_group, set_database_owner,
-    set_readers, set_role_password,
+    Catalog, catalog, database_setup, lock_role, make_extension, mark_roles, missing_grants, password, reader_group,
+    set_database_owner, set_readers, set_role_password,
 };
 pub use tuning::{PRELOAD_LIBRARIES, TunedSetting, Tuning};
 

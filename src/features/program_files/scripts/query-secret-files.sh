@@ -1,0 +1,5 @@
+# query-secret-files PATH...: prints the files with the passwords of users, and each PATH that is a regular file.
+set -eu
+for path in /etc/bricklayer/mariadb/*/passwords/* /etc/bricklayer/samba/passwords/* "$@"; do
+  if [ -f "$path" ] && [ ! -L "$path" ]; then printf '%s\n' "$path"; fi
+done
