@@ -17,6 +17,13 @@ from .archive import Archive, LogCopy
 from .events import FIRST_POSITION, copy_for_replay
 from .server import AS_MYSQL, Server, binlog_name, binlogs_in, client, first_error, installed_version, read_note
 
+# The log has the engine that a statement has named, even if the server has enforced another one. Under the mode
+# NO_ENGINE_SUBSTITUTION, which is this bit, a statement has got the engine that it names.
+SAME_ENGINES = (
+    r"s|^(SET @@session.sql_mode=([0-9]+))(/\*!\*/;)$|"
+    r"\1, @@session.enforce_storage_engine=if(\2 \& 1073741824, NULL, @@global.enforce_storage_engine)\3|"
+)
+
 
 def utc(seconds: int, form: str = "%Y-%m-%dT%H:%M:%SZ") -> str:
     return time.strftime(form, time.gmtime(seconds))
@@ -115,10 +122,11 @@ class Recovery:
         part = whole if is_latest else [*whole, f"--stop-datetime={utc(self.target.limit, '%Y-%m-%d %H:%M:%S')}"]
         with self.backup.log.open("wb") as log, (self.backup.run / "errors").open("wb") as errors:
             session = [*client(self.socket), "--binary-mode", "--comments", "--max-allowed-packet=1G"]
-            is_decoded, is_applied = run_pipeline(Stage(part, errors), Stage(session, log))
+            engines = Stage(["env", "LC_ALL=C", "sed", "-E", SAME_ENGINES], errors)
+            *decoded, is_applied = run_pipeline(Stage(part, errors), engines, Stage(session, log))
         if not is_applied:
             raise BackupError(f"the archive cannot be replayed: {first_error(self.backup.log)}")
-        if not is_decoded:
+        if not all(decoded):
             raise BackupError(f"{binlog_name(number)} is damaged: {first_error(self.backup.run / 'errors')}")
         return not is_latest and count_lines(part) < count_lines(whole)
 

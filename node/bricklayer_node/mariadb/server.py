@@ -18,7 +18,7 @@ DAEMON = "/usr/sbin/mariadbd"
 # It runs no events, and has no network and no binary log.
 COPY_OPTIONS = """--event-scheduler=OFF --skip-slave-start --extra-port=0 --general-log=OFF --slow-query-log=OFF
     --skip-networking --skip-ssl --require-secure-transport=OFF --skip-log-bin --innodb-buffer-pool-size=128M
-    --innodb-flush-log-at-trx-commit=0 --max-allowed-packet=1G --secure-timestamp=NO""".split()
+    --innodb-flush-log-at-trx-commit=0 --max-allowed-packet=1G --secure-timestamp=NO --innodb-strict-mode=OFF""".split()
 COPY_PROPERTIES = "User=mysql ProtectSystem=strict OOMScoreAdjust=1000 LimitNOFILE=32768 TimeoutStopSec=1h".split()
 
 

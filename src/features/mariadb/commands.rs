@@ -53,6 +53,11 @@ pub(super) fn outdated(service: &ServiceName) -> Query<Vec<String>> {
     lines_of(Command::reads(Program::Script(CONTROL), [service.as_str(), "query"]))
 }
 
+/// The tables that lose commits in a crash, such as `app.log (MyISAM)`.
+pub(super) fn unsafe_tables(service: &ServiceName) -> Query<Vec<String>> {
+    lines_of(Command::reads(Program::Script(CONTROL), [service.as_str(), "tables"]))
+}
+
 pub(super) fn update(service: &ServiceName) -> Command {
     Command::changes(Program::Script(CONTROL), [service.as_str(), "update"])
 }

@@ -3,6 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr};
 
 use super::commands::CONTROL;
+use super::safe_settings::{SafeSetting, complete, line};
 use crate::desired::database::DatabaseFiles;
 use crate::desired::resources::Cidr;
 use crate::desired::resources::files::{OnChange, ProgramFile, ProgramFiles, generated};
@@ -41,7 +42,7 @@ pub(super) fn files(spec: &Spec, service: &ServiceName, server: &Mariadb) -> Pro
     let mut files = object_files(spec, service, server);
     files.extend(generated([
         (format!("/etc/systemd/system/{}.service", unit_name(service)), ProgramFile::of_text(unit, OnChange::Restart)),
-        (settings_file(service), ProgramFile::of_text(settings(service, server), OnChange::Restart)),
+        (settings_file(service), ProgramFile::of_text(settings(service, server, &[]), OnChange::Restart)),
         (control, ProgramFile::of_script(CONTROL.text)),
     ]));
     files
@@ -66,21 +67,14 @@ pub(super) fn object_files(spec: &Spec, service: &ServiceName, server: &Mariadb)
     generated(passwords.chain([objects]))
 }
 
-pub(super) fn setting_name(name: &str) -> String {
-    name.replace('-', "_").to_ascii_lowercase()
-}
-
 /// bricklayer's own settings come last, because MariaDB also accepts abbreviations of their names.
-pub(super) fn settings(service: &ServiceName, server: &Mariadb) -> String {
-    let line = |(name, value): (&String, &String)| {
-        [&setting_name(name), "=\"", &value.replace('\\', r"\\").replace('"', "\\\""), "\"\n"].concat()
-    };
+pub(super) fn settings(service: &ServiceName, server: &Mariadb, waiting: &[SafeSetting]) -> String {
     format!(
         "{defaults}ssl_cert=/run/{unit}/server.pem\n{lines}\ndatadir={data}\nport={port}\nsocket={socket}\n\
          pid_file=/run/{unit}/server/pid\nskip_name_resolve=ON\nlog_bin=binlog\nbinlog_format=ROW\n",
         defaults = include_str!("defaults.cnf"),
         unit = unit_name(service),
-        lines = server.settings.iter().map(line).collect::<String>(),
+        lines = complete(server, waiting).iter().map(|(name, value)| line(name, value)).collect::<String>(),
         data = server.data_dir,
         port = server.port,
         socket = socket(service),

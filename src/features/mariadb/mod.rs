@@ -6,9 +6,11 @@
 mod commands;
 mod config;
 mod data_directory;
+pub(super) mod new_settings;
 mod planner;
 mod roles;
 mod rules;
+mod safe_settings;
 mod state;
 #[cfg(test)]
 mod tests;
@@ -54,12 +56,15 @@ impl Planner for MariadbServers {
         for server in MariadbServer::all(cx) {
             data_directory::assess(&server, found);
             planner::assess(&server, found);
+            server.announce_new_settings(found);
+            // `status` needs the answer to this query.
+            server.unsafe_tables();
         }
     }
 }
 
 impl Problems for MariadbServers {
     fn problems(&self, cx: &PlanContext<'_>) -> Vec<String> {
-        MariadbServer::all(cx).filter_map(|server| server.problem()).collect()
+        MariadbServer::all(cx).flat_map(|server| [server.problem(), server.unsafe_tables()]).flatten().collect()
     }
 }

@@ -50,7 +50,7 @@ fn upgrade_permission(server: &MariadbServer<'_>, node: &NodeName, found: &Asses
 /// A node can get its newer series after `upgradeTo` was applied.
 fn warn_of_upgrade(server: &MariadbServer<'_>, node: &NodeName, found: &mut Assessment) {
     let Some(series) = server.upgrade_on(node) else { return };
-    let errors = server.cx.query(node, &commands::settings_errors(config::settings(server.name, server.desired)));
+    let errors = server.cx.query(node, &commands::settings_errors(server.settings()));
     if let Some(error) = errors.known().and_then(|it| it.first()) {
         let message = format!("MariaDB {series} on {node} rejects the settings, so it cannot take over: {error}");
         found.findings.warn(server.entry.path.at("settings"), "mariadb-upgrade", message, "correct or remove it");
@@ -64,7 +64,7 @@ fn obstacle(server: &MariadbServer<'_>, node: &NodeName, checks_settings: bool) 
         let hint = format!("set another `port`, or dump its data and run `systemctl disable --now {unit}` there");
         return Some(Blocked::new(Cause::Refused, because, hint));
     }
-    let text = checks_settings.then(|| config::settings(server.name, server.desired))?;
+    let text = checks_settings.then(|| server.settings())?;
     match server.cx.query(node, &commands::settings_errors(text)) {
         Observed::Known(errors) => {
             let series = config::series(&version).map(|(major, minor)| format!(" {major}.{minor}")).unwrap_or_default();

@@ -1,6 +1,7 @@
 //! Finds mistakes in the resource `mariadb`.
 
-use super::config::{host, series, setting_name};
+use super::config::{host, series};
+use super::safe_settings::setting_name;
 use crate::desired::Spec;
 use crate::desired::database::DatabaseFiles;
 use crate::desired::resources::mariadb::Mariadb;

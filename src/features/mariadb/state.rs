@@ -2,6 +2,7 @@
 
 use super::commands::{self, MariadbData};
 use super::config::{self, PACKAGE, series};
+use super::safe_settings::allows_other_engines;
 use crate::desired::resources::mariadb::Mariadb;
 use crate::desired::rules::services::ServiceResource;
 use crate::model::{Next, NodeName, Observed, Risk, ServiceName};
@@ -85,7 +86,7 @@ impl<'a> MariadbServer<'a> {
         }
         // The start reads the file of the node, which can be older than the spec.
         let text = self.file_on(node, &config::settings_file(self.name));
-        let text = text.unwrap_or_else(|| config::settings(self.name, self.desired));
+        let text = text.unwrap_or_else(|| config::settings(self.name, self.desired, &[]));
         if let Some(error) = self.cx.query(node, &commands::settings_errors(text)).known().and_then(|it| it.first()) {
             let apply = self.cx.suggest(Next::ApplyAllowing(&[Risk::Disruptive]));
             return Some(format!("{reason}, and {to} rejects its settings: {error}; correct them, and run {apply}"));
@@ -97,6 +98,19 @@ impl<'a> MariadbServer<'a> {
     pub(super) fn outdated(&self) -> Option<(&'a NodeName, Observed<Vec<String>>)> {
         let node = PacemakerState::observed(self.cx).known()?.node_running(self.cx.spec, &self.entry.id())?;
         self.cx.answers(node).then(|| (node, self.cx.query(node, &commands::outdated(self.name))))
+    }
+
+    /// The problem that some tables lose commits in a failover.
+    pub(super) fn unsafe_tables(&self) -> Option<String> {
+        let (name, (node, _)) = (self.name, self.outdated().filter(|_| !allows_other_engines(self.desired))?);
+        let tables = self.cx.query(node, &commands::unsafe_tables(name));
+        let (first, others) = tables.known()?.split_first()?;
+        let others = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
+        Some(format!(
+            "MariaDB of service {name} can lose commits to table {first}{others} in a failover: convert to InnoDB with \
+             `{} {name} convert` on {node}, which blocks writes to each table while it is copied",
+            config::control_file(name)
+        ))
     }
 
     pub(super) fn problem(&self) -> Option<String> {

@@ -1,7 +1,9 @@
 //! Tests the rules and the files of the resource.
 
+use std::collections::BTreeMap;
+
 use super::config;
-use crate::desired::resources::Cidr;
+use crate::desired::resources::{Cidr, Mariadb};
 use crate::spec::{LoadedSpec, from_bytes};
 
 fn load(from: &str, to: &str) -> LoadedSpec {
@@ -36,7 +38,7 @@ fn each_mistake_has_one_finding() {
 fn a_value_stays_text() {
     let spec = load("require_secure_transport: ON", r#"Init-Connect: 'do "\n" # x'"#).spec.unwrap();
     let (entry, server) = config::all(&spec).next().unwrap();
-    assert!(config::settings(entry.service_name, server).contains(r#"init_connect="do \"\\n\" # x""#));
+    assert!(config::settings(entry.service_name, server, &[]).contains(r#"init_connect="do \"\\n\" # x""#));
 }
 
 #[test]
@@ -48,5 +50,16 @@ fn a_network_becomes_a_netmask_or_a_pattern() {
         ("2001:db8:7::", 48, "2001:db8:7:%"),
     ] {
         assert_eq!(config::host(Cidr { address: address.parse().unwrap(), prefix: Some(prefix) }).unwrap(), host);
+    }
+}
+
+#[test]
+fn only_a_user_on_the_network_makes_tls_required() {
+    for (from, is_required) in [("127.0.0.1, '::1'", false), ("127.0.0.1, 10.88.0.0/16", true), ("0.0.0.0/0", true)] {
+        let spec = load("192.168.7.0/24]", &format!("{from}]")).spec.unwrap();
+        let (entry, server) = config::all(&spec).next().unwrap();
+        let server = Mariadb { settings: BTreeMap::new(), ..server.clone() };
+        let text = config::settings(entry.service_name, &server, &[]);
+        assert_eq!(text.contains("require_secure_transport"), is_required, "{from}");
     }
 }

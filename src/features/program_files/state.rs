@@ -4,6 +4,7 @@ use super::commands::{self, FileOnNode, FileReader};
 use crate::desired::conditions;
 use crate::desired::resources::files::{OnChange, ProgramFile, ProgramFiles};
 use crate::desired::rules::services::{ServiceResource, all_resources};
+use crate::features::mariadb::new_settings;
 use crate::model::{AbsPath, Condition, Next, NodeName, Observed, ServiceName, Step};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
@@ -18,7 +19,8 @@ pub(super) struct ResourceFiles<'a> {
 impl<'a> ResourceFiles<'a> {
     pub(super) fn all(cx: &'a PlanContext<'a>) -> impl Iterator<Item = Self> {
         all_resources(cx.spec).filter_map(move |entry| {
-            let desired = Some(entry.files(cx.spec)).filter(|it| !it.is_empty())?;
+            let mut desired = Some(entry.files(cx.spec)).filter(|it| !it.is_empty())?;
+            new_settings::hold_back(cx, &entry, &mut desired);
             let reader = FileReader { id: entry.id(), unit: entry.unit() };
             Some(Self { cx, entry, desired, reader })
         })

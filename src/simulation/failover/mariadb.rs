@@ -92,3 +92,45 @@ fn an_upgrade_waits_until_the_newer_series_accepts_the_settings() {
     cluster.converge();
     assert_eq!(cluster.status().health, Health::Healthy, "{}", cluster.status_text());
 }
+
+const SETTINGS: &str = "/etc/bricklayer/mariadb/db/my.cnf";
+const OFF: &str = "{enforce_storage_engine: '', require_secure_transport: OFF}";
+
+#[test]
+fn a_deployed_server_gets_the_safe_settings_only_with_consent() {
+    let template = crate::spec::released_template("mariadb");
+    let with = |settings| template.replace("{require_secure_transport: ON}", settings);
+    let mut cluster = Cluster::deployed(&with(OFF));
+    let old = cluster.file("node01", SETTINGS).unwrap();
+    let old = old.replace("enforce_storage_engine=\"\"\nrequire_secure_transport=\"OFF\"\n", "");
+    cluster.change_nodes(|node| node.put(SETTINGS, &old, "644"));
+    assert!(!old.contains("enforce") && cluster.plan().is_empty(), "{}", cluster.plan_text());
+
+    cluster.set_spec(&with("{}"));
+    cluster.edit("7.0/24]", "7.0/24, 10.0.0.1]");
+    let report = harness::run_allowed(&cluster.sim, &cluster.spec, None, &Allow::default()).unwrap();
+    assert_shows(&report_text(&report), &["`enforce_storage_engine: \"\"`", "`require_secure_transport: OFF`"]);
+    assert!(cluster.file("node01", "/etc/bricklayer/mariadb/db/objects").unwrap().contains("10.0.0.1"));
+    assert_eq!((cluster.file("node01", SETTINGS), cluster.status().health), (Some(old), Health::Healthy));
+
+    cluster.converge();
+    let new = cluster.file("node02", SETTINGS).unwrap();
+    assert_shows(&new, &["enforce_storage_engine=\"InnoDB\"", "require_secure_transport=\"ON\""]);
+    cluster.set_spec(&template.replace("7.0/24]", "7.0/24, 10.0.0.1]"));
+    assert_eq!(cluster.apply().done.iter().filter(|it| it.id.0.contains("my.cnf")).count(), 0);
+}
+
+#[test]
+fn tables_that_lose_commits_degrade_the_status_unless_the_spec_allows_them() {
+    let mut cluster = deployed();
+    cluster.change_nodes(|node| {
+        for data in node.directory_mut("/data1/db").unwrap().databases.values_mut() {
+            data.unsafe_tables.insert("app.log (MyISAM)".to_owned());
+        }
+    });
+    assert_eq!(cluster.status().health, Health::Degraded);
+    assert_shows(&cluster.status_text(), &["app.log (MyISAM)", "mariadb-db db convert"]);
+    cluster.edit("{require_secure_transport: ON}", OFF);
+    cluster.converge();
+    assert_eq!(cluster.status().health, Health::Healthy, "{}", cluster.status_text());
+}

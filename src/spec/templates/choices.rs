@@ -61,7 +61,7 @@ pub(super) fn adapt(
     }
     // Without `tls`, a database has no certificate.
     if root.get("tls").is_none_or(|tls| tls.is_text("false")) {
-        text = text.replace("hostssl", "host").replace("          settings: {require_secure_transport: ON}\n", "");
+        text = text.replace("hostssl", "host");
     }
     Ok(with_addresses(&with_accounts(&with_ports(text, root), root), root, &words, surroundings))
 }

@@ -3,7 +3,6 @@ services:
     storage: 1GiB # you can raise it later, but not lower it
     resources:
       - mariadb:
-          settings: {require_secure_transport: ON}
           users:
             app:
               password: {file: ./app.password}

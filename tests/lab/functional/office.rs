@@ -41,7 +41,7 @@ const COMPOSE: &str = "services:
     depends_on: [back]
 volumes: {words: }
 ";
-const SQL: &str = "MYSQL_PWD=$(cat bob.password) mariadb --no-defaults -h 192.168.7.81 -u app app -Ne";
+const SQL: &str = "MYSQL_PWD=$(cat bob.password) mariadb --no-defaults --ssl -h 192.168.7.81 -u app app -Ne";
 const SMB: &str = "PASSWD_FILE=ann.password smbclient -U ann //192.168.7.81/office -c";
 
 #[test]

@@ -75,7 +75,7 @@ fn run_all(release: Release) {
     status().exits(0).prints(&format!("service relocate web --to {second}"));
     guide.edit("[192.168.7.0/24, 10.88.0.0/16]", "[0.0.0.0/0]");
     guide.run("apply").exits(0);
-    lab.shell("MYSQL_PWD=$(cat password) mariadb --no-defaults -h 192.168.7.81 -u app -e 'do 1'").exits(0);
+    lab.shell("MYSQL_PWD=$(cat password) mariadb --no-defaults --ssl -h 192.168.7.81 -u app -e 'do 1'").exits(0);
 
     drop_packets(lab, first, "forward", 80);
     status().exits(0).prints(&format!("{second} cannot reach service web on 192.168.7.83:80"));

@@ -1,6 +1,6 @@
 //! Simulates the scripts for MariaDB. A server has no users, and only notes when it has read their files.
 
-use crate::postgresql::data_directory::{brick_above, database_on, store_database};
+use crate::postgresql::data_directory::{brick_above, database_at, database_on, store_database};
 use crate::postgresql::state::DataDirectory;
 use crate::program::{Call, failed, printed, silent};
 use crate::{NodeName, Output, World, image};
@@ -47,10 +47,16 @@ pub fn check_settings(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outp
     unknown.map_or_else(silent, |line| printed(format!("unknown variable '{}'\n", line.replace('"', ""))))
 }
 
-/// Simulates `control-mariadb SERVICE query|update`.
+/// Simulates `control-mariadb SERVICE query|tables|update`.
 pub fn control(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let [service, action] = call.args else { return failed(2, "control-mariadb: parameter not set\n") };
     let (unit, folder) = (format!("bricklayer-mariadb-{service}"), format!("/etc/bricklayer/mariadb/{service}/"));
+    if *action == "tables" {
+        let settings = world.nodes[at].files.get(&format!("{folder}my.cnf"));
+        let path = settings.and_then(|file| file.text.lines().find_map(|line| line.strip_prefix("datadir=")));
+        let tables = path.and_then(|path| database_at(world, at, path)).into_iter().flat_map(|it| &it.unsafe_tables);
+        return printed(tables.flat_map(|table| [table, "\n"]).collect::<String>());
+    }
     let is_input = |path: &str| {
         path == "/etc/bricklayer/tls/mariadb.pem" || path.strip_prefix(&folder).is_some_and(|name| name != "my.cnf")
     };

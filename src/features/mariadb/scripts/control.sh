@@ -100,6 +100,22 @@ query() {
   has_current_certificate || echo certificate
 }
 
+# for_unsafe_tables EXPRESSION: prints it for each table of the users that loses commits in a crash.
+for_unsafe_tables() {
+  sql -e "select $1 from information_schema.tables
+    where table_schema not in ('information_schema', 'mysql', 'performance_schema', 'sys')
+      and engine in ('ARCHIVE', 'Aria', 'CSV', 'MEMORY', 'MyISAM') order by table_schema, table_name"
+}
+
+convert() {
+  statements=$(for_unsafe_tables "concat('alter table ', $(quoted table_schema), '.', $(quoted table_name), ' engine = InnoDB;')")
+  # In its strict mode, InnoDB rejects the row formats of other engines.
+  printf '%s\n' 'set innodb_strict_mode = OFF;' "$statements" | sql --force
+  [ -z "$(for_unsafe_tables 1)" ] || fail 'some tables could not be converted'
+}
+
+quoted() { echo "'\`', replace($1, '\`', '\`\`'), '\`'"; }
+
 backups() { grep -lsxF "server=$service" /etc/bricklayer/backups/*/backup.settings | cut -d / -f 5; }
 
 # maintain ROUND: has each backup archive the binary logs once a minute, and deletes those that all backups have.
@@ -123,7 +139,7 @@ maintain() {
 }
 
 case $action in
-  prepare | run | await) "$action" ;;
+  prepare | run | await | convert) "$action" ;;
   maintain)
     maintain "$3"
     # A timer renews the certificate.
@@ -131,6 +147,11 @@ case $action in
     if flock -n 9; then load_certificate; fi
     ;;
   query) if systemctl is-active --quiet "$server_unit"; then query; fi ;;
+  tables)
+    if systemctl is-active --quiet "$server_unit"; then
+      for_unsafe_tables "regexp_replace(concat(table_schema, '.', table_name, ' (', engine, ')'), '[[:cntrl:]]', '?')"
+    fi
+    ;;
   update)
     systemctl is-active --quiet "$server_unit" || { echo 'the server has stopped in the meantime' >&2 && exit 75; }
     update

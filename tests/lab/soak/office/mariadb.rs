@@ -5,7 +5,8 @@ use std::fs;
 use super::guide::{Guide, NODES, assert_none_lost};
 use crate::lab::harness::{FinishedCommand, Release};
 
-const DUMP: &str = "CREATE TABLE numbers (number bigint primary key, twice bigint);
+const DUMP: &str = "CREATE TABLE numbers (number bigint primary key, twice bigint
+) ENGINE=MyISAM ROW_FORMAT=FIXED;
 /*!50003 CREATE*/ /*!50017 DEFINER=`root`@`localhost`*/ /*!50003 TRIGGER doubles BEFORE INSERT ON numbers
 FOR EACH ROW SET new.twice = 2 * new.number */;
 INSERT INTO numbers VALUES (0, 0);
@@ -37,6 +38,17 @@ fn check_tls(guide: &Guide) {
     assert_ne!(expiry(), before);
 }
 
+fn convert_an_old_table(guide: &Guide) {
+    let [active, _] = guide.active_and_standby("db");
+    let create = "set enforce_storage_engine = NULL; create table app.`a ``b` (id int) engine MyISAM row_format fixed";
+    guide
+        .lab
+        .sh(active, &format!("mariadb --socket=/run/bricklayer-mariadb-db/server/socket --skip-ssl -e '{create}'"));
+    guide.run("status").exits(2).prints("(MyISAM)").prints("mariadb-db db convert");
+    guide.lab.sh(active, "/usr/local/lib/bricklayer/mariadb-db db convert");
+    guide.run("status").exits(0);
+}
+
 fn change_users(guide: &Guide) {
     let as_bob = |statement: &str| {
         guide.lab.shell(&format!("MYSQL_PWD=$(cat bob.password) mariadb --ssl -h 192.168.7.98 -u bob -e '{statement}'"))
@@ -58,7 +70,7 @@ fn change_users(guide: &Guide) {
     // The former account has defined the trigger.
     guide.edit("192.168.7.0/24]", "192.168.0.0/16]");
     guide.edit("[192.168.7.1]", "[192.168.7.2]");
-    guide.edit("settings: {", "settings: {max_conections: 9, ");
+    guide.edit("users:", "settings: {max_conections: 9}\n          users:");
     guide.run("apply --allow disruptive").exits(3).prints("max_conections");
     as_bob("do 1").exits(1).prints("denied");
     guide.edit("max_conections: 9", &format!("max_connections: 90, {ENCRYPTION}"));
@@ -89,12 +101,14 @@ fn restore_to_a_time(guide: &Guide) {
         "create table large (id int primary key, text blob) select seq id, repeat(seq, 999) text from seq_1_to_3000",
     )
     .exits(0);
+    sql(guide, "create table named (id int) engine MyISAM").exits(0);
     let (before, sum_before) = (numbers(guide), sum());
     let time = guide.lab.shell("sleep 1; date -u +%FT%TZ").stdout.trim().to_owned();
     sql(guide, "drop table numbers").exits(0);
     guide.run("backup verify nightly").exits(0);
     restore(guide, &time);
     assert_eq!((numbers(guide), sum()), (before, sum_before));
+    sql(guide, "show create table named").exits(0).prints("ENGINE=InnoDB");
     guide.run("backup restore nightly --to latest --beside").exits(0).prints("--skip-ssl");
     let [active, _] = guide.active_and_standby("db");
     guide.lab.sh(active, "mariadb --socket=/run/bricklayer-backup/nightly/beside/socket --skip-ssl -e 'do 1'");
@@ -126,6 +140,7 @@ fn run_all(release: Release) {
     fs::write(guide.lab.path("old.sql"), DUMP).unwrap();
     guide.follow(include_str!("../../../../docs/mariadb.md"));
     check_tls(&guide);
+    convert_an_old_table(&guide);
     add_backup(&guide);
     change_users(&guide);
     let insert = |number| sql(&guide, &format!("insert into numbers (number) values ({number})")).code == 0;

@@ -48,6 +48,7 @@ services:
       - mount: maria
       - mariadb:
           dataDir: /srv/maria/mysql
+          settings: {enforce_storage_engine: "", require_secure_transport: OFF}
           users: {app: {password: {file: ./password}, from: [192.168.7.0/24]}}
           databases: {app: {owner: app}}
       - ip: {address: 192.168.7.98/24}
