@@ -7,5 +7,5 @@ services:
             projects:
               path: /srv/exports/projects
               write: [192.168.7.0/24] # your clients' network
-              root: [192.168.7.13] # the client on which you manage owners and permissions
+              # root: [ADDRESS] # the client on which root creates the first folders, and sets their owners
       - ip: {address: 192.168.7.82/24} # a free address in your clients' network

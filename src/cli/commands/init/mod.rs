@@ -1,5 +1,6 @@
 //! `init`: creates a spec to start from, or adds to one.
 
+mod gitignore;
 mod servers;
 
 use std::collections::BTreeSet;
@@ -28,7 +29,8 @@ use crate::view::{self, Ui};
 /// on them. Otherwise, the spec has two simulated nodes, so you can run `bricklayer apply` right away.
 ///
 /// A template adds a service, backups or notifications, with names, addresses and ports that the spec does not use yet.
-/// Its passwords are in new files next to the spec. An existing spec keeps all its lines and comments.
+/// Its passwords are in new files next to the spec, and `.gitignore` keeps them out of Git. An existing spec keeps all
+/// its lines and comments.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
@@ -86,6 +88,7 @@ pub async fn run(args: &InitArgs, ui: &mut Ui, state_dir: Option<&Path>) -> Resu
     start.found.iter().for_each(|line| ui.message(&format!("{}\n", view::clean(line))));
     ui.message(&format!("{} {}\n", if is_new { "created" } else { "extended" }, file.display()));
     let old = if is_new { "" } else { &start.text };
+    ignore_secrets(file, &text, ui);
     create_secrets(file, (old, &text), ui)?;
     for task in &start.tasks {
         ui.warning(&task.problem);
@@ -121,6 +124,20 @@ fn refusal(error: TemplateError, template: &str, file: &Path, text: &str, ui: &m
         TemplateError::Form { lines, .. } => {
             ui.message(&lines);
             refusal.hint("add the lines above by hand")
+        }
+    }
+}
+
+fn ignore_secrets(spec: &Path, text: &str, ui: &mut Ui) {
+    if on_node::has_spec(spec) {
+        return;
+    }
+    let path = spec.with_file_name(".gitignore");
+    match gitignore::extend(&path, templates::secret_files(text)) {
+        Ok(Some(verb)) => ui.message(&format!("{verb} {}\n", path.display())),
+        Ok(None) => {}
+        Err(error) => {
+            ui.warning(&format!("Git may take the passwords, because {} cannot be written: {error}", path.display()))
         }
     }
 }
@@ -203,6 +220,7 @@ mod tests {
         fs::write(&password, "mine").unwrap();
         let (mut ui, _, _) = testing::ui(None);
         assert_eq!(run(&args, &mut ui, None).await, Ok(Exit::Success));
+        assert!(fs::read_to_string(folder.path().join(".gitignore")).unwrap().contains("*.password\n"));
         fs::write(&args.file, "mine: 1").unwrap();
         assert!(run(&args, &mut ui, None).await.is_err());
         assert_eq!([args.file, password].map(|it| fs::read_to_string(it).unwrap()), ["mine: 1", "mine"]);

@@ -45,6 +45,9 @@ impl Guide {
     pub fn adapt(&self) {
         self.edit("simulated #", &format!("{{ssh: {}}} #", self.lab.ssh_login("known_hosts")));
         self.edit("/data1", "/glvol00");
+        if self.spec == "exports.yaml" {
+            self.edit("# root: [ADDRESS]", "root: [192.168.7.13]");
+        }
         fs::write(self.lab.path("pdu.community"), "private\n").unwrap();
     }
 
