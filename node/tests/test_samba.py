@@ -10,7 +10,7 @@ from pathlib import Path
 from unittest.mock import Mock, patch
 
 from bricklayer_node.commands import PROGRAMS, RESTART_IS_USELESS, CommandError
-from bricklayer_node.samba import check, passwords
+from bricklayer_node.samba import check, passwords, synced
 from bricklayer_node.supervisor import probes
 
 MISSING = "NT_STATUS_BAD_NETWORK_NAME"
@@ -78,6 +78,39 @@ class Passwords(InFolder):
         self.store.parent.write_text("mine")
         self.assertEqual(self.install(ann=entry("ann", "A")), [entry("ann", "A")])
         self.assertEqual([it.read_text() for it in self.folder.glob("taken.*")], ["mine"])
+
+
+class Synced(InFolder):
+    def setUp(self) -> None:
+        super().setUp()
+        self.flags: dict[int, bytes] = {}
+        self.replace(synced, "fcntl", Mock(ioctl=self.ioctl))
+        self.units = self.replace(synced, "units", Mock())
+        self.share = self.folder / "share"
+        self.share.mkdir()
+
+    def ioctl(self, file: int, request: int, value: bytes) -> bytes:
+        if request == synced.SET_FLAGS:
+            self.flags[os.fstat(file).st_ino] = value
+        return self.flags.get(os.fstat(file).st_ino, bytes(4))
+
+    def marked(self) -> list[str]:
+        return sorted(it.name for it in self.folder.rglob("*") if any(self.flags.get(it.lstat().st_ino, b"")))
+
+    def test_an_empty_share_gets_the_flag_before_samba_starts(self) -> None:
+        synced.start({str(self.share): True})
+        self.assertEqual((self.marked(), self.units.mock_calls), (["share"], []))
+
+    def test_existing_files_get_the_flag_in_the_background_and_links_are_not_followed(self) -> None:
+        (self.share / "inner").mkdir()
+        (self.share / "inner/file").touch()
+        (self.folder / "outside").touch()
+        (self.share / "link").symlink_to(self.folder / "outside")
+        synced.start({str(self.share): True})
+        self.assertEqual((self.marked(), self.units.start_transient.call_count), ([], 1))
+        for is_synced, names in (True, ["file", "inner", "share"]), (False, []):
+            synced.mark_shares({str(self.share): is_synced})
+            self.assertEqual(self.marked(), names)
 
 
 class Check(InFolder):

@@ -1,4 +1,7 @@
-"""Without an argument, prepares each start and reload of Samba. With `check`, uses it as a client."""
+"""Without an argument, prepares each start and reload of Samba. With `check`, uses it as a client.
+
+With `sync`, it sets the flag for synced writes on the files of the shares.
+"""
 
 from __future__ import annotations
 
@@ -12,6 +15,10 @@ def main(task: str = "prepare") -> None:
             from .check import check
 
             check()
+        elif task == "sync":
+            from .prepare import sync_shares
+
+            sync_shares()
         else:
             from .prepare import prepare
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from ..commands import run
 from ..files import opened, read_json, replace_file
-from . import passwords
+from . import passwords, synced
 from .paths import LOADED, PASSDB, SETTINGS
 
 
@@ -66,8 +66,16 @@ def prepare() -> None:
                 make_directory(Path(path), 0o2770, 0, grp.getgrnam(group).gr_gid)
             except KeyError:
                 Path(path).mkdir(parents=True, exist_ok=True)
+    for path in server.get("private", {}):
+        with suppress(OSError):
+            Path(path).mkdir(parents=True, exist_ok=True)
+    synced.start(server.get("synced", {}))
     for path, owners in server.get("private", {}).items():
         for user in owners:
             make_private_folder(Path(path), user)
     passwords.install(PASSDB, server.get("store"), first_entries(users))
     replace_file(LOADED, json.dumps(server))
+
+
+def sync_shares() -> None:
+    synced.mark_shares(read_json(SETTINGS / "server.json").get("synced", {}))

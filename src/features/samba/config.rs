@@ -92,7 +92,15 @@ fn server(spec: &Spec, entry: &ServiceResource<'_>, samba: &Samba, store: Option
             "users": if share.guests.is_some() { [""].into() } else { users(spec, samba, share) },
         })
     });
+    let mut synced: BTreeMap<&str, bool> = BTreeMap::new();
+    for share in samba.shares.values() {
+        let chosen =
+            [&share.settings, &samba.settings].into_iter().find_map(|it| settings::value(it, &["sync always"]));
+        *synced.entry(share.path.as_str()).or_default() |=
+            chosen.is_none_or(|it| settings::is_yes(&settings::canonical(it)));
+    }
     let server = json!({
+        "synced": synced,
         "store": store.map(|mount| format!("{mount}/{STATE}/smbpasswd")),
         "private": private,
         "addresses": entry.service_addresses().collect::<Vec<_>>(),

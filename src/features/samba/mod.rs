@@ -26,7 +26,7 @@ use crate::tools::node::runtime::launcher;
 
 pub(super) const INSTALLATION: Installation = Installation {
     purpose: "run [Samba](samba.md)",
-    units: &["bricklayer-samba.service"],
+    units: &["bricklayer-samba.service", "bricklayer-samba-sync.service"],
     files: &[OwnFile::program(CHECK_FILE, launcher!("samba"))],
     state: &[PREPARE_FILE],
     secrets: &["/etc/bricklayer/samba"],
@@ -40,6 +40,7 @@ impl SpecRules for SambaServers {
         for entry in all_resources(spec).filter(|entry| !entry.service.is_omitted) {
             if let Resource::Samba(samba) = entry.resource {
                 rules::check(spec, samba, &entry.path, findings);
+                rules::check_time_machine(spec, &entry, samba, findings);
             }
         }
     }

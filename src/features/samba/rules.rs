@@ -7,6 +7,8 @@ use super::settings::{self, canonical};
 use super::shares::{is_private, members, users, writers};
 use crate::desired::Spec;
 use crate::desired::resources::samba::{Samba, SambaShare};
+use crate::desired::rules::services::ServiceResource;
+use crate::desired::sections::images::ImageSize;
 use crate::model::{AccountName, Findings, ShareName, SpecPath};
 
 /// These sections have a meaning of their own.
@@ -39,6 +41,30 @@ pub(super) fn check(spec: &Spec, samba: &Samba, at: &SpecPath, findings: &mut Fi
         check_keys(name, share, &at, findings);
         check_settings(&share.settings, &at, findings);
         check_guest_settings(samba, Some(share), &at, findings);
+    }
+}
+
+/// Samba reports the limit of a share as its size, whatever room the image has. So a Mac would fill the image.
+pub(super) fn check_time_machine(spec: &Spec, entry: &ServiceResource<'_>, samba: &Samba, findings: &mut Findings) {
+    let mut by_mount: BTreeMap<_, (u64, u64, &ShareName)> = BTreeMap::new();
+    for (name, share) in &samba.shares {
+        let Some(limit) = share.time_machine else { continue };
+        let Some((mount_name, mount)) = share.path.plain_part().and_then(|it| entry.mount_with(spec, &it)) else {
+            continue;
+        };
+        let Some(image) = &mount.image else { continue };
+        let copies = if is_private(name, share) { writers(spec, samba, share).len() as u64 } else { 1 };
+        let (sum, ..) = by_mount.entry(mount_name).or_insert((0, image.size.bytes(), name));
+        *sum = sum.saturating_add(limit.bytes().saturating_mul(copies));
+    }
+    for (sum, size, name) in by_mount.into_values().filter(|(sum, size, _)| sum >= size) {
+        let [sum, size] = [sum, size].map(ImageSize::of_bytes);
+        let message = format!("Time Machine may take {sum} of an image of {size}, so it would stop all writes to it");
+        let hint = format!(
+            "lower `timeMachine`, which counts for each user of a private share, or raise `storage` (or the `size` of the \
+             image) above {sum}"
+        );
+        findings.error_if_new(entry.path.at("shares").at(name).at("timeMachine"), "time-machine-size", message, hint);
     }
 }
 

@@ -71,13 +71,13 @@ fn a_share_has_the_modules_for_apple_unless_the_settings_list_others() {
         ("vfs objects: ''", "", ""),
         ("vfs objects: catia", "recycle: true", "catia recycle"),
         ("vfs objects: catia", "settings: {vfs objects: recycle}, recycle: true", "recycle"),
-        ("vfs objects: catia", "timeMachine: 1TiB", "catia fruit streams_xattr"),
-        ("vfs objects: streams_depot", "timeMachine: 1TiB", "fruit streams_depot"),
+        ("vfs objects: catia", "timeMachine: 512MiB", "catia fruit streams_xattr"),
+        ("vfs objects: streams_depot", "timeMachine: 512MiB", "fruit streams_depot"),
     ] {
         let text = samba(settings, &format!("s: {{path: /srv/files/s, write: [ann], {keys}}}"));
         assert_eq!(setting(&text, "s", "vfs objects"), modules, "{settings} {keys}");
     }
-    let text = share("write: [ann], timeMachine: 500GiB");
+    let text = replaced(&share("write: [ann], timeMachine: 500GiB"), "size: 1GiB", "size: 1TiB");
     assert_eq!(setting(&text, "s", "fruit:time machine"), "yes");
     assert_eq!(setting(&text, "s", "fruit:time machine max size"), "512000M");
 }
@@ -175,6 +175,8 @@ fn a_setting_that_cannot_work_gets_a_hint() {
         (samba("vfs objects: fruit stream_xattr", INVOICES), "warning[samba-module]", "did you mean `streams_xattr`"),
         (share("guests: write, private: true"), "error[share-access]", "guests have no private folder"),
         (share("write: [ann], recycle: true, timeMachine: 1TiB"), "error[share-access]", "could not make room"),
+        (share("write: [ann], timeMachine: 500GiB"), "error[time-machine-size]", "above 500GiB"),
+        (share("write: [team], private: true, timeMachine: 512MiB"), "error[time-machine-size]", "may take 1GiB"),
         (samba("", "s: {path: /srv/files/%U, write: [ann]}"), "error[", "write `private: true`"),
         (export("read: ['*'], user: media"), "error[share-access]", "add `media: {uid: NUMBER}` to `accounts`"),
         (export("read: ['%']"), "error[", "`\"*\"` for all"),
@@ -188,7 +190,7 @@ fn a_setting_that_cannot_work_gets_a_hint() {
 #[test]
 fn the_keys_of_a_share_and_the_clients_of_an_export_need_no_restart() {
     let restarts = |text: &str| files(text, OnChange::Restart);
-    for keys in ["guests: write", "write: [ann], private: true, recycle: true", "write: [ann], timeMachine: 1TiB"] {
+    for keys in ["guests: write", "write: [ann], private: true, recycle: true", "write: [ann], timeMachine: 512MiB"] {
         assert_eq!(restarts(&share(keys)), restarts(&template("samba")), "{keys}");
     }
     assert_eq!(restarts(&export("read: ['*'], unprivilegedPorts: true")), restarts(&export("write: [10.0.0.7]")));

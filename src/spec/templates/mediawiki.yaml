@@ -43,4 +43,5 @@ services:
               content: |
                 [Service]
                 ExecStartPre=install -d -o www-data -m 750 /srv/wiki/data
+                ExecStartPre=chattr +S /srv/wiki/data
                 ExecStartPre=runuser -u www-data /usr/local/bin/install-wiki

@@ -38,7 +38,7 @@ volumes:
     verify: {schedule: saturday 03:00, rate: 20MB}
 
 mounts:
-  files: {volume: files, path: /srv/files, image: {size: 512MiB}}
+  files: {volume: files, path: /srv/files, image: {size: 768MiB}}
   db: {volume: db, path: /srv/db, image: {size: 512MiB}}
   wiki: {volume: wiki, path: /srv/wiki}
   erp: {volume: erp, path: /srv/erp}
@@ -60,7 +60,7 @@ services:
           shares:
             office: {path: /srv/files/office, write: [team], recycle: true}
             homes: {path: /srv/files/homes, write: [team]}
-            macs: {path: /srv/files/macs, write: [team], private: true, timeMachine: 1GiB}
+            macs: {path: /srv/files/macs, write: [ann], private: true, timeMachine: 512MiB}
             R&D: {path: /srv/files/entwürfe, guests: read, write: [team], settings: {comment: Drafts}}
             invoices: {path: /srv/files/invoices, write: [ann], read: [bob]}
       - nfs:

@@ -6,7 +6,7 @@ use crate::lab::harness::Release;
 
 const SHARES: &str = "homes: {path: /srv/files/homes, write: [team]}
             scans: {path: /srv/files/scans, guests: write}
-            macs: {path: /srv/files/macs, write: [team], private: true, timeMachine: 512MiB}
+            macs: {path: /srv/files/macs, write: [bob], private: true, timeMachine: 512MiB}
             R&D: {path: /srv/files/entwürfe, write: [ann]}
             invoices:";
 const EXPORTS: &str = r#"      - nfs:
@@ -51,9 +51,12 @@ fn write_files(guide: &Guide) {
     smb(guide, "ann", "ann", "put letter diary").exits(0);
     smb(guide, "ann", "R&D", "put letter").exits(0);
     guide.lab.shell("smbclient -U scanner% -N //192.168.7.81/scans -c 'put letter scan'").exits(0);
+    // The sync of any later write could save this copy too.
+    smb(guide, "ann", "office", "scopy c copy").exits(0);
 }
 
 fn assert_shares(guide: &Guide) {
+    smb(guide, "ann", "office", "get copy -").exits(0).prints("Dear");
     smb(guide, "ann", "office", r#"get "Recycle Bin/ann/d/a" -"#).exits(0).prints("Dear");
     smb(guide, "bob", "office", r#"get "Recycle Bin/bob/d/b" -; get c:tag -"#).exits(0).prints("Dear").prints("urgent");
     smb(guide, "bob", "office", r#"get "Recycle Bin/ann/d/a" -"#).exits(1).prints("ACCESS_DENIED");
