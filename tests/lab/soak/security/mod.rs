@@ -3,5 +3,6 @@
 mod access;
 mod chain;
 mod clients;
+mod defaults;
 mod faults;
 mod speed;
