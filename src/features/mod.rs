@@ -27,7 +27,7 @@ mod nfs;
 pub(crate) mod notify;
 mod ocf_parameters;
 mod old_programs;
-pub(crate) mod other_databases;
+mod other_databases;
 mod package_scratch;
 mod pool_upgrade;
 pub mod postgresql;

@@ -9,9 +9,6 @@ use crate::model::{BackupName, Findings, SpecPath};
 use crate::observed::PlanContext;
 use crate::report::roles::Notices;
 
-/// Every command prints these warnings, because an ordinary one can do the harm.
-pub(crate) const WARNINGS: [&str; 1] = ["live-database-files"];
-
 pub(super) struct OtherDatabases;
 
 impl SpecRules for OtherDatabases {
@@ -27,7 +24,7 @@ impl SpecRules for OtherDatabases {
     }
 }
 
-/// A run shows only the number of the warnings about its spec.
+/// `status` shows only the number of the warnings about its spec.
 impl Notices for OtherDatabases {
     fn notices(&self, cx: &PlanContext<'_>) -> Vec<String> {
         live_copies(cx.spec).map(|(_, message, hint)| format!("{message}; {hint}")).collect()

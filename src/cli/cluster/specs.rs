@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 use super::secret_checks;
 use crate::cli::{CliError, Exit, on_node};
 use crate::desired::Spec;
-use crate::features::other_databases;
 use crate::model::{ClusterName, Located, Next, Severity, Source, SpecArguments, shell_word};
 use crate::run::cluster::Cluster;
 use crate::spec::{self, Listing, LoadedSpec};
@@ -69,27 +68,45 @@ pub fn refuse_duplicate(
     })
 }
 
-/// Reads the spec in `file`. Errors in it are printed in full. Most warnings are only counted; `validate` prints them.
+/// Reads the spec in `file` for a command that does not apply it. Its warnings are only counted.
 pub fn read(ui: &mut Ui, file: &Path) -> Result<Spec, CliError> {
-    accept(ui, file, spec::load(file)?)
+    let loaded = spec::load(file)?;
+    let (name, findings) = (loaded.source.name.clone(), loaded.findings.len());
+    let spec = accept(ui, file, loaded)?;
+    if findings > 0 {
+        let hint = format!("run {} to see details", SpecArguments::of(file, None).suggest(Next::Validate));
+        ui.warning(&format!("{name} has {}; {hint}", count(findings, "warning")));
+    }
+    Ok(spec)
 }
 
 /// Reads the spec in `file`, and refuses it if one of its secrets cannot be read on this machine.
 pub fn read_with_secrets(ui: &mut Ui, file: &Path) -> Result<Spec, CliError> {
     let mut loaded = spec::load(file)?;
     secret_checks::check(&mut loaded, file, Severity::Error);
-    accept(ui, file, loaded)
+    accept_with_warnings(ui, file, loaded)
 }
 
 /// Reads the spec in `file`, and refuses a password that `apply` would refuse.
 pub fn read_for_plan(ui: &mut Ui, file: &Path) -> Result<Spec, CliError> {
     let mut loaded = spec::load(file)?;
     secret_checks::check_passwords(&mut loaded, file);
-    accept(ui, file, loaded)
+    accept_with_warnings(ui, file, loaded)
+}
+
+/// An error that only new objects have is printed as a warning, because the plan decides whether it blocks.
+fn accept_with_warnings(ui: &mut Ui, file: &Path, loaded: LoadedSpec) -> Result<Spec, CliError> {
+    let mut warnings = loaded.findings.clone();
+    for warning in &mut warnings {
+        warning.finding.severity = Severity::Warning;
+    }
+    let text = diagnostics::human(&loaded.source, &warnings, ui.message_style().colour);
+    let spec = accept(ui, file, loaded)?;
+    ui.message(&text);
+    Ok(spec)
 }
 
 fn accept(ui: &mut Ui, file: &Path, loaded: LoadedSpec) -> Result<Spec, CliError> {
-    let open_warnings = loaded.findings.len();
     let LoadedSpec { spec, source, findings } = loaded;
     let name = &source.name;
     let Some(spec) = spec else {
@@ -105,14 +122,6 @@ fn accept(ui: &mut Ui, file: &Path, loaded: LoadedSpec) -> Result<Spec, CliError
             .into_iter()
             .fold(CliError::new(format!("{name} is invalid, so nothing was run")), CliError::hint));
     };
-    for Located { finding, .. } in findings.iter().filter(|it| other_databases::WARNINGS.contains(&it.finding.code)) {
-        ui.warning(&finding.message);
-    }
-    if open_warnings > 0 {
-        let warnings = count(open_warnings, "warning");
-        let hint = format!("run {} to see details", SpecArguments::of(file, None).suggest(Next::Validate));
-        ui.warning(&format!("{name} has {warnings}; {hint}"));
-    }
     Ok(spec)
 }
 
@@ -254,6 +263,19 @@ mod tests {
         assert!(err.text().contains("clutser: c1"), "{}", err.text());
         fs::write(&file, spec::three_nodes("c1")).unwrap();
         assert_eq!(read(&mut ui, &file).unwrap().cluster.as_str(), "c1");
+    }
+
+    #[test]
+    fn apply_prints_the_warnings_that_other_commands_count() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("a.yaml");
+        fs::write(&file, spec::three_nodes("c1").replace("network.ping-timeout", "network.ping-timout")).unwrap();
+        let warning = spec::load(&file).unwrap().findings.remove(0).finding;
+        let (mut ui, _, err) = testing::ui(None);
+        read(&mut ui, &file).unwrap();
+        assert!(err.text().contains("1 warning") && !err.text().contains(warning.code), "{}", err.text());
+        read_with_secrets(&mut ui, &file).unwrap();
+        assert!(err.text().contains(&format!("warning[{}]", warning.code)), "{}", err.text());
     }
 
     #[tokio::test]
