@@ -68,7 +68,8 @@ impl Fixture {
     /// The bricks of the first releases lack `dirsync`. The cluster must have no other problem.
     #[track_caller]
     fn expect_health(&self, cluster: &str) {
-        let unsafe_bricks = if self.read(&format!("state/{cluster}/world.json")).contains("\"dirsync\":true") { 0 } else { 2 };
+        let unsafe_bricks =
+            if self.read(&format!("state/{cluster}/world.json")).contains("\"dirsync\":true") { 0 } else { 2 };
         let text = self.expect(if unsafe_bricks == 0 { 0 } else { 2 }, "status", &format!("{cluster}.yaml"));
         assert_eq!(["problem:", "without `dirsync`"].map(|it| text.matches(it).count()), [unsafe_bricks; 2], "{text}");
     }
