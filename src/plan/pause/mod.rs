@@ -118,6 +118,11 @@ impl ServicePause<'_> {
         cib.is_disabled(name) && state.is_group_stopped(name)
     }
 
+    /// Meanwhile, the dry run of a transaction shows the stop as its own effect, which nobody has approved.
+    fn is_stopping(&self) -> bool {
+        hold(self.pacemaker, self.name).is_some() && !self.pacemaker.state.is_group_stopped(self.name.as_str())
+    }
+
     fn block_if_impossible(&self, found: &mut Assessment) {
         let must_begin = !self.causes.is_empty() && self.is_configured() && hold(self.pacemaker, self.name).is_none();
         let Some(blocked) = must_begin.then(|| self.obstacle(found)).flatten() else { return };
@@ -152,7 +157,7 @@ impl ServicePause<'_> {
             Work::Run(run) => {
                 intent.allow.permits(run.risk)
                     && !intent.retries_exhausted.contains_key(&step.id)
-                    && intent.approval.as_ref().is_none_or(|approval| approval.objection(step, run).is_none())
+                    && intent.approval.as_ref().is_none_or(|it| it.objection(step, run).is_none() || self.is_stopping())
             }
             Work::Wait(_) => true,
             Work::Blocked(_) => false,

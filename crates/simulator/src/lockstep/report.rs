@@ -68,7 +68,7 @@ pub fn publish(world: &mut World, setup: &Setup, report: &Report, gate: bool) ->
     let Some(dc) = partition::dc_of(world, &setup.node) else { return false };
     let gate = if gate { "1" } else { "0" };
     let is_outdated = |state: &CibNodeState| {
-        report_in(state, setup).as_ref() != Some(report)
+        state.attributes.get(&setup.report_attribute) != Some(&report.to_string())
             || state.attributes.get(&setup.gate_attribute).is_none_or(|published| published != gate)
     };
     let published = world.nodes[&dc].pacemaker.cib.as_ref().and_then(|cib| cib.status.get(&setup.node));

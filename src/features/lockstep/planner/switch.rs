@@ -54,7 +54,8 @@ pub(super) fn hold_together(cx: &PlanContext<'_>, found: &mut Assessment) {
             step.work = Work::Blocked(blocked.clone());
         }
         if let (Work::Run(run), Some((risk, impact))) = (&mut step.work, risks.first()) {
-            (run.risk, run.impact) = (*risk, impact.clone());
+            run.risk = run.risk.max(*risk);
+            run.impact.extend(impact.iter().cloned());
         }
     }
 }
