@@ -368,6 +368,7 @@ fn a_further_service_on_the_volume_must_be_disabled_for_a_restore_and_rules_out_
     let write = |stop: bool| {
         let (start, _) = include_str!("specs/quickstart.yaml").split_once("- postgresql:").unwrap();
         let start = start.replace("mounts:\n", "mounts:\n  other: {volume: data, path: /other}\n");
+        let start = start.replace("    replica: 2\n", "    replica: 2\n    lockstep: false\n");
         let second = "shop: {resources: [{mount: other}, {ocf: {agent: heartbeat:Dummy, database: true}}]}";
         let backup = BACKUP.replace("service: db", &format!("volume: data, stop: {stop}"));
         let spec = format!("{start}- systemd: {{unit: nginx, packages: [nginx]}}\n  {second}\n{backup}");

@@ -167,11 +167,12 @@ fn an_application_can_log_in_after_the_first_apply_and_a_new_password_is_a_chang
         "the hash is stored outside of the nodes"
     );
 
-    // Roles and databases that are removed from the spec are kept.
+    // A database that is removed from the spec is kept, and a role loses its password.
     write_spec(folder, "");
-    bricklayer(folder, 0, &["apply", "--yes"]);
+    assert!(bricklayer(folder, 3, &["apply", "--yes"]).contains("remove the login of role app"));
+    bricklayer(folder, 0, &["apply", "--yes", "--allow", "disruptive"]);
     let world = fs::read_to_string(folder.join("state/quickstart/world.json")).expect("the simulated cluster");
-    assert!(world.contains("\"shop\":\"app\"") && world.contains(stored));
+    assert!(world.contains("\"shop\":\"app\"") && !world.contains(stored));
 }
 
 /// The simulated commands of this deployment take longer than a lease lasts.

@@ -2,13 +2,18 @@
 //!
 //! Each user of databases has a trait with what it needs. `features::DatabaseRole` requires all of these traits.
 
-use super::{Mount, Resource, ServiceState, Spec, conditions};
+use super::{Mount, Profile, Resource, ServiceState, Spec, conditions};
 use crate::model::{AbsPath, Condition, NodeName, ServiceName};
 use crate::tools::node::NodeFacts;
 
 /// The files of a database, as far as they follow from the spec.
 pub(crate) trait DatabaseFiles {
     fn data_dir(&self) -> &AbsPath;
+
+    /// The options that a plain volume gets for them.
+    fn profile(&self) -> Profile {
+        Profile::DbWorkload
+    }
 
     /// The user that owns them.
     fn user(&self) -> &'static str;

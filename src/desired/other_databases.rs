@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use super::database::DatabaseFiles;
 use super::resources::known_databases::is_well_known;
 use super::rules::services::{ServiceResource, all_resources};
 use super::{Mount, Resource, Spec};
@@ -29,5 +30,5 @@ fn may_use(spec: &Spec, entry: &ServiceResource<'_>, mount: &Mount) -> bool {
 }
 
 fn is_database(resource: &Resource) -> bool {
-    resource.settings().is_database() && !matches!(resource, Resource::Postgresql(_) | Resource::Mariadb(_))
+    resource.settings().is_database() && resource.as_database::<dyn DatabaseFiles>().is_none()
 }

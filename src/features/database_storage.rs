@@ -80,9 +80,11 @@ fn plain_volumes(spec: &Spec) -> BTreeMap<&VolumeName, PlainVolume<'_>> {
     for volume in spec.present_volumes().filter(|(_, it)| it.profile.is_none()).map(|(name, _)| name) {
         let is_plain = |mount: &&Mount| mount.volume == *volume && mount.image.is_none();
         let databases: Vec<_> = databases(spec).filter(|entry| mounts(spec, entry).iter().any(is_plain)).collect();
-        let is_postgresql = databases.iter().all(|entry| matches!(entry.resource, Resource::Postgresql(_)));
-        if !databases.is_empty() {
-            let profile = if is_postgresql { Profile::Postgresql } else { Profile::DbWorkload };
+        let profile = |entry: &ServiceResource<'_>| {
+            entry.resource.as_database::<dyn DatabaseFiles>().map_or(Profile::DbWorkload, DatabaseFiles::profile)
+        };
+        let common = |one, other| if one == other { one } else { Profile::DbWorkload };
+        if let Some(profile) = databases.iter().map(profile).reduce(common) {
             all.insert(volume, PlainVolume { profile, databases });
         }
     }

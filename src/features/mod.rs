@@ -198,7 +198,7 @@ impl Roles for StateRoles {
             images::state::stage,
             database_storage::stage,
             tls::default::stage,
-            containers::mariadb::stage,
+            containers::mariadb::deployed::stage,
         ],
     };
 }

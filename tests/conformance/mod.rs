@@ -178,6 +178,7 @@ const SCRIPTS_WITHOUT_STEPS: &[&str] = &[
     "bench-database",
     // A simulated volume has no contents. The lab's tests of backups run it.
     "query-expiry",
+    "query-directory",
     // The same holds for these. `tests/soak/verify` runs them.
     "query-verify",
     "remove-verify",
@@ -210,6 +211,7 @@ const SCRIPTS_WITHOUT_STEPS: &[&str] = &[
     // It reads the hardware of a server. The lab's test of the first guide runs it.
     "query-hardware",
     // They need a registry. The lab's test of containers runs them.
+    "query-container-files",
     "query-container-image",
     "list-container-images",
     "pull-container-image",

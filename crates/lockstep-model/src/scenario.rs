@@ -54,8 +54,12 @@ impl Scenario {
             | Self::Checkpoints(count)
             | Self::Series(count, _)
             | Self::Image(count, _) => count,
-            Self::Failover | Self::Session | Self::HungDaemon | Self::PowerCut | Self::ImagePowerCut => 1,
-            Self::Unmountable => 1,
+            Self::Failover
+            | Self::Session
+            | Self::HungDaemon
+            | Self::PowerCut
+            | Self::ImagePowerCut
+            | Self::Unmountable => 1,
             Self::Reboots | Self::InterruptedComparison => 2,
             Self::Takeover | Self::PendingHeal => 0,
         }
@@ -108,8 +112,10 @@ impl Scenario {
 
     pub(crate) fn allows(self, from: &State, &Transition { event, side, .. }: &Transition) -> bool {
         match (self, event.class()) {
-            (Self::Failover | Self::Session | Self::Takeover | Self::HungDaemon, Class::Disturbance) => false,
-            (Self::Unmountable, Class::Disturbance) => false,
+            (
+                Self::Failover | Self::Session | Self::Takeover | Self::HungDaemon | Self::Unmountable,
+                Class::Disturbance,
+            ) => false,
             (Self::Unmountable, Class::Fault) => event == Event::LosesPower && from.client.node == Some(side),
             (Self::Unmountable, Class::Repair) => from[side.other()].unmountable,
             (Self::HungDaemon, Class::Fault) => {

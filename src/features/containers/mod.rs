@@ -82,7 +82,7 @@ impl Planner for Containers {
         ContainerImages::all(cx).for_each(|images| images::planner::assess(&images, found));
         firewall::warn(cx, &mut found.findings);
         obstacles::warn_of_missing_paths(cx, &mut found.findings);
-        mariadb::announce(cx, found);
+        mariadb::deployed::announce(cx, found);
     }
 }
 

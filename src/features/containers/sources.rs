@@ -26,9 +26,9 @@ pub(super) struct HostPath<'a> {
 fn normalized(path: &str) -> PathBuf {
     Path::new(path).components().fold(PathBuf::new(), |mut path, part| {
         if part == Component::ParentDir {
-            _ = path.pop()
+            _ = path.pop();
         } else {
-            path.push(part)
+            path.push(part);
         }
         path
     })

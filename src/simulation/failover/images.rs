@@ -230,8 +230,8 @@ fn a_missing_answer_of_new_nodes_is_no_reason_to_give_up_the_image() {
     let transport = RecordingTransport::new(&cluster.sim, spec).with_interference(garbled);
     let options = ApplyOptions { spec, allow, owner: "first", limit, request: None, approval: None };
     let report = with_paused_clock(harness::apply(&transport, &options, |_| ())).unwrap();
-    assert_shows(&report_text(&report), &["whether Pacemaker uses the volume"]);
-    cluster.converge();
+    assert_eq!(report.verdict, Verdict::UpToDate, "{}", report_text(&report));
+    assert!(cluster.status().volumes[0].lockstep.is_some());
 }
 
 #[test]

@@ -115,7 +115,9 @@ impl CheckedLine<'_> {
         faults.truncate(4);
         faults.extend(open.cloned());
         if is_secret_name(self.name) || has_url_with_password(value) {
-            faults.iter().for_each(|it| it.report(log));
+            for fault in &faults {
+                fault.report(log);
+            }
         }
         notes.faults.borrow_mut().insert(self.name.to_owned(), faults);
         notes.uses.borrow_mut().insert(self.at.clone(), uses);

@@ -101,7 +101,9 @@ fn containers(project: &Project<'_>, compose: &Compose, tree: &YamlNode) -> BTre
         } else {
             let container = container::read(&sections, name, &own);
             passwords.service(service, &container.environment);
-            secrets::contents(&sections, &own).iter().for_each(|(it, is_secret)| passwords.content(it, *is_secret));
+            for (content, is_secret) in &secrets::contents(&sections, &own) {
+                passwords.content(content, *is_secret);
+            }
             read.extend((1..=copies).map(|copy| (*name, copy, container.clone())));
             own.finish();
         }

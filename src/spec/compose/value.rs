@@ -62,7 +62,9 @@ impl FindingLog {
         let (mut findings, mut seen) = (self.findings.into_inner(), BTreeSet::new());
         findings.retain(|it| it.finding.severity == Severity::Error || seen.insert(it.finding.message.clone()));
         let mut by_line = BTreeMap::<_, Vec<&VariableUse>>::new();
-        uses.iter().for_each(|(at, all)| by_line.entry((&at.file, at.line)).or_default().extend(all));
+        for (at, all) in uses {
+            by_line.entry((&at.file, at.line)).or_default().extend(all);
+        }
         let may_quote = |it: &&mut Located| !["compose-password", "compose-variable"].contains(&it.finding.code);
         for Located { at, finding } in findings.iter_mut().filter(may_quote) {
             for used in by_line.get(&(&at.file, at.line)).into_iter().flatten() {

@@ -110,6 +110,7 @@ pub fn edit_fstab(path: &AbsPath) -> String {
 mod tests {
     use super::*;
 
+    #[expect(clippy::disallowed_methods, reason = "the hint runs in a local shell, not on a node")]
     fn edited(command: &str, text: &str) -> String {
         let script = format!("printf %s \"$1\" | {}", command.replace(" -i", "").rsplit_once(' ').unwrap().0);
         let output = std::process::Command::new("sh").args(["-c", &script, "-", text]).output().unwrap();

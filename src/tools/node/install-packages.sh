@@ -69,7 +69,7 @@ case $family in
     # that were downloaded before need no network.
     get --no-download install -- "$@" 2>/dev/null || {
       has_names || exit 1
-      get install -- "$@" || { get update && get install -- "$@"; }
+      get install -- "$@" || { get update && get install -- "$@"; } || exit
     }
     ;;
   redhat) dnf -y --setopt=install_weak_deps=False --setopt=timeout=10 --setopt=retries=1 install -- "$@" </dev/null ;;
@@ -78,6 +78,4 @@ case $family in
     exit 1
     ;;
 esac
-status=$?
 sync_glusterd_store
-exit "$status"

@@ -64,6 +64,7 @@ impl LocalFilesystem {
 /// A directory. The fields describe the brick in it, if there is one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent properties of a real directory")]
 pub struct Directory {
     /// The extended attribute `trusted.glusterfs.volume-id`. It remains when the volume is deleted.
     pub volume_id: Option<String>,

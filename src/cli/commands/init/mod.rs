@@ -137,7 +137,7 @@ fn ignore_secrets(spec: &Path, text: &str, ui: &mut Ui) {
         Ok(Some(verb)) => ui.message(&format!("{verb} {}\n", path.display())),
         Ok(None) => {}
         Err(error) => {
-            ui.warning(&format!("Git may take the passwords, because {} cannot be written: {error}", path.display()))
+            ui.warning(&format!("Git may take the passwords, because {} cannot be written: {error}", path.display()));
         }
     }
 }

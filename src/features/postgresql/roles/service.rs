@@ -1,9 +1,9 @@
 //! The files and the state of a database, for the plans and the status of its service.
 
-use crate::desired::Brick;
 use crate::desired::database::DatabaseFiles;
 use crate::desired::resources::postgresql::USER;
 use crate::desired::resources::postgresql::{Postgresql, access_file, settings_file};
+use crate::desired::{Brick, Profile};
 use crate::features::postgresql::server::{self, ServerPrograms};
 use crate::features::postgresql::state::{self, Database};
 use crate::features::postgresql::{diagnosis, planner, replicas, upgrade};
@@ -17,6 +17,10 @@ use crate::tools::pacemaker::{Cib, FailedOperation};
 impl DatabaseFiles for Postgresql {
     fn data_dir(&self) -> &AbsPath {
         &self.data_dir
+    }
+
+    fn profile(&self) -> Profile {
+        Profile::Postgresql
     }
 
     fn user(&self) -> &'static str {

@@ -3,24 +3,20 @@
 //! The server reads `$MARIADB_HOME/my.cnf` after its other files, whatever its command is and whichever folders the user
 //! mounts. Only `--defaults-file` prevents that, and Bitnami's image uses it.
 
+pub(crate) mod deployed;
+
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 
-use super::compose::update;
-use super::{mappings, unit};
+use crate::desired::Resource;
 use crate::desired::resources::application::{AppContainer, AppSecret};
 use crate::desired::resources::container::repository;
 use crate::desired::resources::{Compose, Container};
 use crate::desired::rules::services::ServiceResource;
-use crate::desired::{Resource, Spec};
-use crate::model::{Findings, SpecPath, Subject, SubjectKind};
-use crate::observed::PlanContext;
-use crate::plan::new_default::NewDefault;
-use crate::plan::planner::Assessment;
-use crate::tools::node;
+use crate::model::{Findings, SpecPath};
 
 /// With `loose`, a version without this setting still starts.
 pub(super) const TEXT: &str = "[mariadb]\nloose_innodb_log_file_buffering=ON\n";
@@ -148,62 +144,5 @@ pub(super) fn check(entry: &ServiceResource<'_>, findings: &mut Findings) {
             "add `{OPTION}` to the options of its server, in `command` or in a configuration file that it mounts"
         );
         findings.error_if_new(view.at.at("image"), "container-mariadb", message, hint);
-    }
-}
-
-/// Whether the nodes have a MariaDB of this resource, and none of them has its setting.
-fn is_deployed_without(cx: &PlanContext<'_>, entry: &ServiceResource<'_>) -> bool {
-    if entry.service.is_omitted || !views(entry).iter().any(|it| it.need() == SettingNeed::Automatic) {
-        return false;
-    }
-    let lacks_setting = |node| match entry.resource {
-        Resource::Container(it) => {
-            Some(!cx.query(node, &node::text_of(&unit::path(it))).known()?.as_ref()?.contains(FILE))
-        }
-        Resource::Compose(it) => {
-            let is_lacking = |keys: &Vec<String>| !update::is_whole(keys) && keys.iter().any(|it| it.ends_with(FILE));
-            let changed = update::changes_of_file(cx, entry, it, node)?;
-            let is_wanted = |name: &String| {
-                it.application.0.containers.get(name).is_some_and(|own| matches!(with_setting(it, own), Cow::Owned(_)))
-            };
-            Some(changed.iter().any(|(name, keys)| is_wanted(name) && is_lacking(keys)))
-        }
-        _ => None,
-    };
-    let answers: Vec<bool> = cx.spec.nodes.keys().filter_map(lacks_setting).collect();
-    !answers.is_empty() && !answers.contains(&false)
-}
-
-/// The setting needs a restart. Until a run allows that, the resource is planned with `mariadbDefaults: false`.
-pub(crate) fn stage(cx: &PlanContext<'_>, spec: &mut Cow<'_, Spec>) {
-    for entry in mappings::with_containers(cx.spec).filter(|it| is_deployed_without(cx, it)) {
-        let resource =
-            spec.to_mut().services.get_mut(entry.service_name).and_then(|it| it.resources.get_mut(entry.index));
-        if let Some(
-            Resource::Container(Container { mariadb_defaults, lacks_mariadb_defaults, .. })
-            | Resource::Compose(Compose { mariadb_defaults, lacks_mariadb_defaults, .. }),
-        ) = resource
-        {
-            (*mariadb_defaults, *lacks_mariadb_defaults) = (Some(cx.intent.takes_new_defaults()), true);
-        }
-    }
-}
-
-pub(super) fn announce(cx: &PlanContext<'_>, found: &mut Assessment) {
-    for entry in mappings::with_containers(cx.spec) {
-        let (Resource::Container(Container { lacks_mariadb_defaults: true, .. })
-        | Resource::Compose(Compose { lacks_mariadb_defaults: true, .. })) = entry.resource
-        else {
-            continue;
-        };
-        let (service, key) = (entry.service_name, entry.resource.key());
-        NewDefault {
-            subject: Subject::new(SubjectKind::Resource, entry.id()),
-            key: "mariadbDefaults",
-            change: format!("protect the MariaDB of service {service} against power cuts"),
-            impact: "its container restarts once".to_owned(),
-            keep: format!("write `mariadbDefaults: false` in `{key}` of service {service}"),
-        }
-        .announce(cx, found);
     }
 }
