@@ -44,6 +44,8 @@ prepare() {
   lab up ${node_kind:+"$node_kind"} "${NODES[@]}"
   sed -e "s|{user: root}|{user: root, identityFile: $keys/id_ed25519, knownHosts: $keys/known_hosts}|" \
     -e "s|scram-sha-256|trust|; s|./fence_virsh_key|$keys/fence_key|" "$ROOT/specs/lockstep.yaml" >"$WORK/spec.yaml"
+  # The first comparison of the replicas would run during a measurement.
+  sed -i '/^    profile:/a\    verify: never' "$WORK/spec.yaml"
   if ((REPLICAS == 3)); then
     sed -i -e '/^  node02:/{p; s/node02/node03/g; s/id: 2/id: 3/; s/8\.12/8.13/}; s/replica: 2/replica: 3/' \
       -e 's|^    path: /gldata00$|&\n    image: false|' \

@@ -13,6 +13,8 @@ bricklayer_deploy() {
   sed -e "s|{user: root}|{user: root, identityFile: $keys/id_ed25519, knownHosts: $keys/known_hosts}|" \
     -e 's|scram-sha-256|trust|; s|failback: true|failback: false|' "$ROOT/specs/postgres-ha-tuned.yaml" \
     >"$WORK/service.yaml"
+  # The first comparison of the replicas would run during a measurement.
+  sed -i '/^    profile:/a\    verify: never' "$WORK/service.yaml"
   if [[ -n ${IMAGE-} ]]; then sed -i "s|^    path: /gldata00|&\n    image: {size: $IMAGE}|" "$WORK/service.yaml"; fi
   bricklayer apply --yes
 }
