@@ -138,6 +138,7 @@ fn a_service_never_runs_without_the_mount_that_it_needs() {
     let (lab, text) = (&cluster.lab, std::fs::read_to_string(&cluster.spec).unwrap());
     cluster.edit(text.split_once("\nservices:").unwrap().1, "\n");
     cluster.edit("service: service01", "volume: data00");
+    cluster.edit("    replica: 2\n", "    replica: 2\n    lockstep: false\n");
     add_service(&cluster, SERVICE, "needsMounts: [gldata00]", "mountpoint /gldata00");
     cluster.run("apply --yes").exits(0);
     let before = operations(lab, SERVICE);

@@ -20,6 +20,9 @@ const CHURN: &str = r"echo 'for k in 1 2 3 4; do (mkdir -p /gldata00/churn/$k; c
 fn a_checkpoint_outlasts_the_daemon_and_the_other_node_but_no_step_of_the_clock() {
     let cluster = Cluster::deploy();
     let lab = &cluster.lab;
+    // After this comparison, no scheduled one is due that would report the bait.
+    cluster.wait_until_resynced();
+    lab.bricklayer(&["volume", "verify", "data00", &cluster.spec]).exits(0);
     cluster.lay_bait();
     let (active, standby) = cluster.active_and_standby();
     Fault::PowerCut.cause(lab, active);

@@ -76,7 +76,7 @@ fn assert_restores(release: Release, server: &str) {
     cluster.run("apply --yes").exits(0);
 
     let text = std::fs::read_to_string(&cluster.spec).unwrap();
-    std::fs::write(&cluster.spec, text.replace("{volume: shared, password", "{state: absent, password")).unwrap();
+    cluster.edit("nightly: {volume: shared,", "nightly: {state: absent,");
     cluster.run("apply --yes").exits(0);
     let left = "find /etc /var/lib/bricklayer /var/cache/bricklayer /run/bricklayer-backup -name '*nightly*'";
     assert_eq!(lab.sh("node01", left), "");

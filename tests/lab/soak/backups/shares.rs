@@ -33,7 +33,12 @@ services:
           shares: {office: {path: /srv/files/office, write: [ann, bob]}}
       - ip: {address: 192.168.7.81/24}
 backups:
-  nightly-files: {volume: files, repository: {directory: /var/backups}, allowLocalRepository: true, password: {file: ./password}}
+  nightly-files:
+    volume: files
+    repository: {directory: /var/backups}
+    allowLocalRepository: true
+    password: {file: ./password}
+    verify: never # a scheduled test would run the restic that this test replaces
   nightly-db: {service: files, repository: {directory: /var/backups}, allowLocalRepository: true, password: {file: ./password}}
 ";
 /// Everything about the folder that a client can notice.

@@ -37,6 +37,7 @@ fn a_container_has_its_limits_and_survives_a_power_cut() {
     let shop = Shop::new(Guide { lab, spec: "office.yaml" }, &sections);
     let (guide, lab) = (&shop.guide, &shop.guide.lab);
     fs::write(lab.path("shop/compose.override.yaml"), ONLY_REDIS).unwrap();
+    guide.edit("83/24}", "83/24, monitorLink: false}");
     // Even the second attempt of a query can be late. The next run continues there.
     let complete = |command: &str| Shop::await_that(command, 8 * RECOVERY, || guide.run(command).code == 0);
     complete("apply --timeout 18m");

@@ -30,7 +30,7 @@ fn power_cuts_and_a_replaced_node_lose_no_row() {
     cluster.settle();
 
     cluster.run("service relocate service01 --to node01").exits(0);
-    lab.sh("node02", &format!("{REINSTALL}\nrm secure-access /etc/ssl/glusterfs.* /usr/lib/ssl/glusterfs.*"));
+    lab.sh("node02", REINSTALL);
     replace_node02(lab, &cluster.spec);
     cluster.run("apply --yes").exits(0);
 

@@ -8,8 +8,18 @@ const CIPHERS: [&str; 4] =
 const ROUNDS: usize = 5;
 const VOLUMES: &str = "tls: true
 volumes:
-  plain: {replica: 2, lockstep: false, bricks: [node01:/glvol00/plain, node02:/glvol00/plain], profile: postgresql}
-  tls: {replica: 2, lockstep: false, bricks: [node01:/glvol00/tls, node02:/glvol00/tls], profile: postgresql}
+  plain:
+    replica: 2
+    lockstep: false
+    bricks: [node01:/glvol00/plain, node02:/glvol00/plain]
+    profile: postgresql
+    verify: never
+  tls:
+    replica: 2
+    lockstep: false
+    bricks: [node01:/glvol00/tls, node02:/glvol00/tls]
+    profile: postgresql
+    verify: never
 ";
 
 /// `ssl.cipher-list` has no effect on TLS 1.3, so each client offers one cipher by the configuration of OpenSSL.

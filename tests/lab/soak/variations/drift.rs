@@ -92,7 +92,14 @@ fn a_mount_gone(lab: &Lab, spec: &str) {
 fn a_third_node_in_the_file(lab: &Lab) {
     let spec = lab.spec(&["node01", "node02", "node03"], PAIR);
     let plan = lab.plan(&spec);
-    plan.assert_runs(&["node/node03/glusterd", "peer/node03/join", "mount/data00/node03/replace"]);
+    let runs = plan.ids("run");
+    for id in ["node/node03/glusterd", "peer/node03/join", "mount/data00/node03/replace"] {
+        assert!(runs.contains(&id), "{runs:?}");
+    }
+    // The other nodes only store the spec, and let the volume admit the new node.
+    let is_expected = |id: &&str| id.contains("/node03/") || id.starts_with("spec/") || *id == "volume/data00/set";
+    assert!(runs.iter().all(is_expected), "{runs:?}");
+    assert_eq!(plan.risky(), Vec::<&str>::new());
     lab.apply(&spec).exits(0);
     for node in ["node01", "node02", "node03"] {
         let peers = lab.sh(node, "gluster peer status");

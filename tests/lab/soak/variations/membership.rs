@@ -89,7 +89,14 @@ fn a_token_change_takes_one_reload(lab: &Lab) {
     let conf = |node| format!("file//etc/corosync/corosync.conf/{node}/write");
     // The CIB changes, too: it stores a copy of the spec's settings, so that bricklayer notices when lines are deleted
     // later.
-    plan.assert_runs(&["cib/lab/configure", &conf("node01"), &conf("node02"), "corosync/lab/reload"]);
+    plan.assert_runs(&[
+        "cib/lab/configure",
+        &conf("node01"),
+        &conf("node02"),
+        "corosync/lab/reload",
+        "spec/lab/node01/write",
+        "spec/lab/node02/write",
+    ]);
     plan.assert_change(&conf("node02"), "totem.token", "3000", "5000");
     lab.apply(&spec).exits(0);
     for node in NODES {

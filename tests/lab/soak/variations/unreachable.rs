@@ -8,7 +8,8 @@ fn an_unreachable_node_blocks_only_the_steps_that_need_it() {
     let lab = Lab::up(&["node01"]);
     let nodes =
         "node01: {addresses: {storage: node01m}}, node02: {addresses: {management: 192.168.8.99, storage: node02m}}";
-    let spec = lab.spec_from_body(&format!("nodes: {{{nodes}}}\n{PAIR}"));
+    // With TLS, glusterd would need that node too, because it may already have a certificate authority.
+    let spec = lab.spec_from_body(&format!("tls: false\nnodes: {{{nodes}}}\n{PAIR}"));
     let blocked = "query node02 blocked: cannot be reached";
     lab.bricklayer(&["plan", &spec]).exits(2).prints(blocked);
     lab.apply(&spec).exits(3).prints(blocked);
