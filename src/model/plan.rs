@@ -243,12 +243,12 @@ impl Plan {
         self.steps.iter().all(|step| !step.is_stuck() && step.only_adopts())
     }
 
-    /// How many pre-existing cluster objects a step starts to manage. Zero if it also changes or interrupts something.
+    /// How many pre-existing cluster objects a step starts to manage. `None` if it changes or interrupts something.
     #[must_use]
-    pub fn adopted_by(&self, id: &StepId) -> usize {
+    pub fn adopted_by(&self, id: &StepId) -> Option<usize> {
         let is_safe = |step: &PlannedStep| matches!(&step.work, Work::Run(run) if run.risk == Risk::Safe);
         let step = self.steps.iter().find(|step| step.id == *id);
-        step.filter(|step| step.only_adopts() && is_safe(step)).map_or(0, |step| step.adopts.len())
+        step.filter(|step| step.only_adopts() && is_safe(step)).map(|step| step.adopts.len())
     }
 
     /// The pre-existing cluster objects that this plan starts to manage without changing them.

@@ -26,11 +26,10 @@ pub fn report(report: &Report, label: Option<&str>, style: TextStyle) -> String 
     };
     let steps = if done.is_empty() { "no steps".to_owned() } else { count(done.len(), "step") };
     let work = format!("{steps} done in {}", format_elapsed(*took));
+    let adopted = done.iter().map(|step| step.adopted).sum::<Option<usize>>().unwrap_or(0);
     let sentence = match verdict {
         Verdict::UpToDate if done.is_empty() => "up to date, no changes".to_owned(),
-        Verdict::UpToDate if done.iter().all(|step| step.adopted > 0) => {
-            format!("adopted {}, restarted 0 services", count(done.iter().map(|step| step.adopted).sum(), "object"))
-        }
+        Verdict::UpToDate if adopted > 0 => format!("adopted {}, restarted 0 services", count(adopted, "object")),
         // A plan can have more steps than were necessary in the end, so their number would only confuse.
         Verdict::UpToDate => format!("up to date after {}", format_elapsed(*took)),
         Verdict::Failed => format!("{} failed; {work}", count(failed.len(), "step")),

@@ -80,7 +80,7 @@ async fn test(options: &ChangeArgs, ui: &mut Ui, cluster: &OpenCluster) -> Resul
             options.show(ui, &apply_report::result(&line, ui.data_style()))?;
             let (id, summary) = (StepId(STEP.to_owned()), Sentence::new(route));
             match failure {
-                None => outcome.done.push(Done { id, summary, node: node.clone(), took, adopted: 0 }),
+                None => outcome.done.push(Done { id, summary, node: node.clone(), took, adopted: None }),
                 Some(why) => outcome.failed.push(Failed { id, summary, why }),
             }
         }

@@ -56,9 +56,9 @@ pub struct Done {
     pub node: NodeName,
     /// How long the command took.
     pub took: Duration,
-    /// How many objects the step adopted. Zero if it also changed something.
+    /// How many objects the step adopted. `None` if it changed something.
     #[serde(skip)]
-    pub adopted: usize,
+    pub adopted: Option<usize>,
 }
 
 /// A step that failed and was not tried again.

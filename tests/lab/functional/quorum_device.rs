@@ -132,6 +132,8 @@ fn the_device_is_removed_and_added_while_the_cluster_runs(lab: &Lab) {
         "quorum-device/lab/node01/retire",
         "quorum-device/lab/node02/retire",
         "corosync/lab/reload",
+        "spec/lab/node01/write",
+        "spec/lab/node02/write",
     ]);
     lab.apply(&spec).exits(0);
     assert_two_votes(lab);

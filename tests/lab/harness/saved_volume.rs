@@ -9,8 +9,8 @@ use super::{Lab, SCRIPT, TUNED_SPEC};
 
 /// `GlusterFS` keeps the state of each file in extended attributes.
 const TAR: [&str; 4] = ["tar", "--directory=/", "--xattrs", "--xattrs-include=*"];
-/// The pool, the definition of the volume, and the brick.
-const PATHS: [&str; 2] = ["var/lib/glusterd", "glvol00/brick"];
+/// The pool, the definition of the volume, the brick, and the certificates with their links.
+const PATHS: &str = "var/lib/glusterd glvol00/brick etc/bricklayer/tls etc/ssl/glusterfs.* usr/lib/ssl/glusterfs.*";
 const NODES: [&str; 2] = ["node01", "node02"];
 /// This file is written after the archives.
 const COMPLETE: &str = "complete";
@@ -40,7 +40,7 @@ impl Lab {
             let mut tar = lab.command(SCRIPT);
             tar.args(["in", node]).args(TAR).arg("--extract").stdin(archive);
             run_command(&mut tar, &format!("restore the volume on {node}")).exits(0);
-            lab.sh(node, "sync --file-system /var/lib /glvol00");
+            lab.sh(node, "sync --file-system /etc /glvol00");
         }
         lab
     }
@@ -68,7 +68,8 @@ fn save(folder: &Path) {
         let mut tar = lab.command(SCRIPT);
         // A running brick writes to a file for its health check, which would fail `tar`.
         lab.sh(node, "kill -STOP $(pgrep -x glusterfsd)");
-        tar.args(["in", node]).args(TAR).arg("--create").args(PATHS).stdout(archive);
+        let paths = lab.sh(node, &format!("cd / && echo {PATHS}"));
+        tar.args(["in", node]).args(TAR).arg("--create").args(paths.split_whitespace()).stdout(archive);
         run_command(&mut tar, &format!("save the volume of {node}")).exits(0);
     }
     File::create(folder.join(COMPLETE)).expect("the target folder is writable");

@@ -18,7 +18,7 @@ pub const REINSTALL: &str = "systemctl disable --now pacemaker corosync glusterd
     rm -rf /etc/systemd/system/bricklayer-lockstep-* /var/lib/bricklayer /run/bricklayer
     cd /var/lib/glusterd
     rm -rf glusterd.info options peers vols snaps bitd quotad scrub glustershd ss_brick
-rm -f secure-access /etc/ssl/glusterfs.* /usr/lib/ssl/glusterfs.*
+    rm -f secure-access /etc/ssl/glusterfs.* /usr/lib/ssl/glusterfs.*
     mkfs.xfs -q -f -i size=512 /dev/vdb
     systemctl enable --now glvol00.mount";
 
