@@ -16,7 +16,6 @@ volumes:
   data00:
     replica: 2
     bricks: [node01:/glvol00/brick, node02:/glvol00/brick]
-    profile: postgresql
 
 mounts:
   gldata00:

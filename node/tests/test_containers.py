@@ -110,6 +110,22 @@ class Copies(InFolder):
         self.assertEqual(options("/etc/timezone"), [])
         self.assertRaisesRegex(OSError, "/mnt/media does not exist", options, "/mnt/media")
 
+    def test_only_an_application_of_an_earlier_release_keeps_starting_without_a_path(self):
+        def start(name, source):
+            volumes = {"/a": {"kind": "host", "source": str(self.folder / source), "read_only": True}}
+            web = definition("web", volumes=volumes)
+            web.storage = str(self.folder / name)
+            storage.Storage(web.storage).create_missing(storage.uses(web, IMAGE))
+            with mock.patch("builtins.print"):
+                return list(launch.Launch(None, web, IMAGE, [], [], None).volume_options(self.folder))
+
+        (self.folder / "old/compose").mkdir(parents=True)
+        (self.folder / "new").mkdir()
+        for _ in range(2):
+            self.assertEqual(start("old", "media"), [])
+            self.assertRaises(OSError, start, "old", "added")
+            self.assertRaises(OSError, start, "new", "media")
+
     def test_no_copy_follows_a_link_of_a_container(self):
         conf, outside = self.prepare({"a": b"first"}), self.folder / "outside"
         outside.mkdir()

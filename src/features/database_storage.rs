@@ -2,8 +2,10 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use crate::desired::database::DatabaseFiles;
+use crate::desired::resources::known_databases::package_directory;
 use crate::desired::roles::SpecRules;
 use crate::desired::rules::services::{ServiceResource, all_resources};
 use crate::desired::{Mount, Profile, Resource, ServiceState, Spec, Volume, subjects};
@@ -45,11 +47,20 @@ fn why_unreplicated(spec: &Spec, entry: &ServiceResource<'_>) -> Option<(String,
     let (service, program) = (entry.service_name, entry.resource.settings().label());
     let volumes: Vec<&VolumeName> = mounts(spec, entry).into_iter().map(|mount| &mount.volume).collect();
     if let Resource::Container(container) = entry.resource
-        && container.volumes.is_empty()
+        && container.volumes.iter().all(|it| it.split([':', ',']).skip(2).any(|option| option == "ro"))
     {
         let message = format!("container {program} is a database, and loses its data at each start");
         let hint = "list its data directory in `volumes`; if it has no data to keep, write `database: false`";
         return Some((message, hint.to_owned()));
+    }
+    if let Some(directory) = unmounted_directory(spec, entry).filter(|_| !volumes.is_empty()) {
+        let message =
+            format!("{program} keeps its data in {directory}, so service {service} would fail over without it");
+        let hint = format!(
+            "give the mount the `path` {directory}; if you have configured {program} to use the mount, write \
+             `database: true` in the resource"
+        );
+        return Some((message, hint));
     }
     if volumes.iter().any(|name| spec.volumes.get(*name).is_none_or(Volume::is_redundant)) {
         return None;
@@ -66,6 +77,15 @@ fn why_unreplicated(spec: &Spec, entry: &ServiceResource<'_>) -> Option<(String,
                     `exceptions: {database-storage: REASON}`";
         (message, hint.to_owned())
     })
+}
+
+/// The data directory of a package that the spec neither configures nor gives a mount there.
+fn unmounted_directory(spec: &Spec, entry: &ServiceResource<'_>) -> Option<&'static str> {
+    let Resource::Systemd(unit) = entry.resource else { return None };
+    let is_configured = unit.database.is_some() || !unit.files.is_empty();
+    let directory = package_directory(unit.unit.as_str()).filter(|_| !is_configured)?;
+    let mut paths = mounts(spec, entry).into_iter().map(|mount| Path::new(mount.path.as_str()));
+    (!paths.any(|path| path.starts_with(directory) || Path::new(directory).starts_with(path))).then_some(directory)
 }
 
 /// A volume with a database, and the profile that it gets unless the spec has one.

@@ -126,7 +126,7 @@ fn adopting_a_cluster_changes_nothing_but_the_record_of_what_bricklayer_manages(
     let before = resources(&sim);
     let report = harness::run(&sim, &spec, None).unwrap();
     assert_eq!(report.verdict, Verdict::UpToDate);
-    assert_eq!(report.done.iter().map(|step| step.adopted).sum::<usize>(), 3);
+    assert_eq!(report.done.iter().map(|step| step.adopted).sum::<Option<usize>>(), Some(3));
     let after = resources(&sim);
     assert_eq!((before.0, before.1), (after.0, after.1));
     assert_eq!(before.2.keys().collect::<Vec<_>>(), after.2.keys().collect::<Vec<_>>());

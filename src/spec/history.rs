@@ -9,6 +9,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use super::passwords::{can_be_secret, in_arguments, is_secret_name};
 use super::yaml_parser;
 use super::yaml_tree::YamlNode;
 use crate::model::secret_masking::{MASK, is_secret};
@@ -93,7 +94,10 @@ fn is_configuration(path: &Path, bytes: &[u8], declared: &BTreeSet<String>) -> b
         || name.split('.').any(|part| part == "env")
         || declared.iter().any(|it| *it == name || it.contains('$'));
     let has_secret = |text: &str| {
-        text.contains("PRIVATE KEY") || text.split([' ', '\t', '\n', '=', '"']).any(|word| is_password(word, word))
+        let words: Vec<_> = text.split([' ', '\t', '\n', '=', '"']).filter(|it| !it.is_empty()).collect();
+        // An address follows `proxy_pass`.
+        let is_setting = |pair: &[&str]| is_variable(pair[0], pair[1]) && !pair[1].contains([':', '/']);
+        text.contains("PRIVATE KEY") || words.iter().any(|it| is_password(it, it)) || words.windows(2).any(is_setting)
     };
     !is_declared && str::from_utf8(bytes).is_ok_and(|text| !has_secret(text))
 }
@@ -119,19 +123,43 @@ fn passwords(root: &YamlNode) -> Vec<InlinePassword> {
     let (mut found, mut left) = (Vec::new(), vec![(Vec::<&str>::new(), root, false)]);
     while let Some((keys, node, is_item)) = left.pop() {
         left.extend(node.entries().iter().map(|it| ([&keys[..], &[&it.key]].concat(), &it.value, false)));
+        if keys.last().is_some_and(|it| ["command", "entrypoint"].contains(it)) {
+            found.extend(passwords_in_command(&keys.join("."), node));
+            continue;
+        }
         left.extend(node.items().iter().map(|it| (keys.clone(), it, true)));
         let Some(text) = node.text().filter(|it| !it.contains('\n')) else { continue };
-        // An item of `environment` or `command` has the form `NAME=VALUE`.
+        // An item of `environment` has the form `NAME=VALUE`.
         let assignment = text.split_once('=').filter(|(name, _)| is_item && !name.contains(['\'', ' ', ':']));
         let key = keys.last().copied().filter(|_| !is_item).unwrap_or_default();
         let (name, value) = assignment.unwrap_or((key, text));
-        if is_password(name, value) {
+        // The `token` of Corosync is a timeout.
+        let is_secret = is_password(name, value) && keys.first() != Some(&"corosync");
+        if is_secret || ((assignment.is_some() || keys.contains(&"environment")) && is_variable(name, value)) {
             let keys = keys.iter().copied().chain(assignment.map(|_| name)).collect::<Vec<_>>().join(".");
             let masked = if assignment.is_some() { format!("{name}={MASK}") } else { MASK.to_owned() };
             found.push(InlinePassword { keys, at: node.at.start..node.at.end, masked });
         }
     }
     found
+}
+
+/// Masks whole arguments, so a command in one string is masked as a whole.
+fn passwords_in_command(keys: &str, command: &YamlNode) -> Vec<InlinePassword> {
+    let arguments = if command.text().is_some() { std::slice::from_ref(command) } else { command.items() };
+    let texts = || arguments.iter().map(|it| it.text().unwrap_or_default());
+    let secret = in_arguments(texts());
+    let is_secret = |(index, text): &(usize, &str)| (secret.contains(index) || *text == MASK) && !text.contains('\n');
+    let password = |(number, (index, _)): (usize, (usize, &str))| {
+        let at = &arguments[index].at;
+        InlinePassword { keys: format!("{keys}.{number}"), at: at.start..at.end, masked: MASK.to_owned() }
+    };
+    texts().enumerate().filter(is_secret).enumerate().map(password).collect()
+}
+
+/// Variables have more names for a secret than the keys of a spec, such as `DB_PASS` and `APP_KEY`.
+fn is_variable(name: &str, value: &str) -> bool {
+    is_secret_name(name) && can_be_secret(value) && !value.starts_with("${")
 }
 
 fn is_password(name: &str, value: &str) -> bool {
@@ -167,13 +195,14 @@ mod tests {
         format!(
             "x: &all {{TZ: Zürich, DB_PASSWORD: \"{password}\", KEY_PASSWORD: '${{KEY}}'}}\nservices:\n  \
              a: {{image: 'a:{tag}', environment: *all, secrets: [key]}}\n  b:\n    environment:\n      \
-             - APP_SECRET={password} # mine\n      - URL=postgres://app:{password}@db/app\n"
+             - APP_SECRET={password} # mine\n      - URL=postgres://app:{password}@db/app\n      \
+             - DB_PASS={password}\n    command: [serve, --tag={tag}, --requirepass, {password}]\n"
         )
     }
 
     #[test]
     fn only_the_passwords_of_backups_stay() {
-        let spec = "roles: {app: {password: {file: ./app.pw}}}\nenvironment: {POSTGRES_PASSWORD: hunter2}\nbackups:\n  \
+        let spec = "corosync: {token: 3s}\nroles: {app: {password: {file: ./app.pw}}}\nenvironment: {POSTGRES_PASSWORD: hunter2}\nbackups:\n  \
                     a: {password: {file: ./a.pw}, repository: {s3: {secret: {file: s3.pw}}}}\n  b: {password: {env: B}}\n";
         let others = [
             ("app.pw", "hunter2"),
@@ -181,14 +210,16 @@ mod tests {
             (".env", "hunter2"),
             ("key", "hunter2"),
             ("db.conf", "password = hunter2"),
+            ("redis.conf", "requirepass hunter2"),
         ];
         let text = compose("hunter2", 1);
-        let stay = [("a.pw", "a"), ("compose.yaml", &*text), ("kept.secrets/B", "b"), ("site.conf", "listen 80")];
+        let stay =
+            [("a.pw", "a"), ("compose.yaml", &*text), ("kept.secrets/B", "b"), ("site.conf", "proxy_pass app:80")];
         let kept = without_secrets(&version(spec, &[&others[..], &stay].concat()));
         let paths: Vec<_> = kept.all().keys().map(|it| it.to_str().unwrap()).collect();
         assert_eq!(
             (paths, kept.removed().len()),
-            (vec!["a.pw", DEFAULT_SPEC, "compose.yaml", "kept.secrets/B", "site.conf"], 5)
+            (vec!["a.pw", DEFAULT_SPEC, "compose.yaml", "kept.secrets/B", "site.conf"], 6)
         );
         assert!(kept.all().values().all(|it| !String::from_utf8_lossy(it).contains("hunter2")));
         assert_eq!(kept.spec(), spec.replace("hunter2", "'(secret)'"));

@@ -119,7 +119,7 @@ pub(crate) mod tests {
             summary: summary.into(),
             node: NodeName::new(node).unwrap(),
             took: Duration::from_millis(ms),
-            adopted: 0,
+            adopted: None,
         };
         Report {
             verdict: Verdict::Failed,

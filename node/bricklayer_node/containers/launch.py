@@ -13,7 +13,7 @@ from pathlib import Path, PurePosixPath
 from typing import NamedTuple
 
 from ..commands import Word
-from ..files import replace_file
+from ..files import read_json, replace_file
 from . import firewall
 from .jobs import JobRecord
 from .networks import Attachment
@@ -125,6 +125,8 @@ class Launch(NamedTuple):
         for use in uses(self.definition, self.image):
             if use.kind != "host" or os.path.exists(use.source):
                 yield f"--volume={storage.source(use)}:{use.target}{':ro' if use.read_only else ''}"
+            elif use.source in read_json(storage.optional).get("paths", ()):
+                print(f"{use.source} does not exist on this node, so {self.definition.name} starts without it")
             elif use.source not in SYSTEM_PATHS:
                 raise OSError(f"{use.source} does not exist on this node: provide it, or remove it from `volumes`")
         for target, options in self.definition.tmpfs.items():

@@ -80,6 +80,8 @@ class Storage:
         self.record = self.root / "copies.json"
         # Whether the user's file was executable then.
         self.modes = self.root / "modes.json"
+        # The paths of the node that a container may lack, because an earlier release has run it without them.
+        self.optional = self.root / "optional.json"
 
     def source(self, use: Use) -> Path:
         path = Path(use.source) if use.kind == "host" else self.root / use.source
@@ -89,9 +91,15 @@ class Storage:
 
     def create_missing(self, all: list[Use]) -> set[str]:
         """Returns the containers that got a new folder."""
+        is_deployed = self.root.exists()
         self.root.mkdir(0o700, exist_ok=True)
         if self.root.stat().st_mode & 0o77:
             self.root.chmod(0o700)
+        if not self.optional.exists():
+            lacking = {it.source for it in all if is_deployed and it.kind == "host" and not os.path.exists(it.source)}
+            # A full image must not prevent the start.
+            with suppress(OSError):
+                replace_file(self.optional, json.dumps({"paths": sorted(lacking)}), 0o600)
         files = copies(all)
         missing = [it for it in all if it.source not in files and not os.path.lexists(self.source(it))]
         missing = [it for it in missing if it.kind != "host" or not it.read_only]

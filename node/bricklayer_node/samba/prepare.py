@@ -6,11 +6,12 @@ import grp
 import json
 import os
 import pwd
+import signal
 from contextlib import suppress
 from pathlib import Path
 
-from ..commands import run
-from ..files import opened, read_json, replace_file
+from ..commands import run, try_run
+from ..files import opened, read_json, read_text, replace_file
 from . import passwords, synced
 from .paths import LOADED, PASSDB, SETTINGS
 
@@ -48,6 +49,18 @@ def first_entries(users: list[str]) -> dict[str, str | None]:
     return {user: lines.get(user) for user in users}
 
 
+def logins() -> set[str]:
+    """The name and the id of each user with a password. `smbstatus` shows the id if the account is gone."""
+    return {it for line in read_text(PASSDB).splitlines() if not line.startswith("#") for it in line.split(":")[:2]}
+
+
+def disconnect(users: set[str]) -> None:
+    for row in map(str.split, (try_run("smbstatus", "--processes", seconds=10) or "").splitlines()):
+        if len(row) > 1 and row[0].isdigit() and row[1] in users:
+            with suppress(ProcessLookupError):
+                os.kill(int(row[0]), signal.SIGTERM)
+
+
 def prepare() -> None:
     os.environ["SMB_CONF_PATH"] = str(SETTINGS / "smb.conf")
     Path("/run/samba").mkdir(exist_ok=True)
@@ -73,7 +86,10 @@ def prepare() -> None:
     for path, owners in server.get("private", {}).items():
         for user in owners:
             make_private_folder(Path(path), user)
+    before = logins()
     passwords.install(PASSDB, server.get("store"), first_entries(users))
+    if removed := before - logins():
+        disconnect(removed)
     replace_file(LOADED, json.dumps(server))
 
 

@@ -11,6 +11,21 @@ pub(crate) fn is_well_known(name: &str) -> bool {
     WELL_KNOWN.split(' ').any(|known| name.strip_prefix(known).is_some_and(is_suffix))
 }
 
+/// Where the package with this unit keeps its data.
+pub(crate) fn package_directory(unit: &str) -> Option<&'static str> {
+    Some(match unit.trim_end_matches(".service") {
+        "mariadb" | "mysql" | "mysqld" => "/var/lib/mysql",
+        "postgresql" => "/var/lib/postgresql",
+        "redis" | "redis-server" => "/var/lib/redis",
+        "valkey" | "valkey-server" => "/var/lib/valkey",
+        "mongod" => "/var/lib/mongodb",
+        "influxdb" => "/var/lib/influxdb",
+        "etcd" => "/var/lib/etcd",
+        "slapd" => "/var/lib/ldap",
+        _ => return None,
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -11,6 +11,7 @@ use crate::desired::rules::services::ServiceResource;
 use crate::desired::{Resource, Spec};
 use crate::model::secret_masking::is_secret;
 use crate::model::{Address, Findings, SpecPath};
+use crate::spec::passwords;
 use crate::tools::node::programs::Socket;
 
 /// The options of `podman run` that the unit relies on, or that have a key with its own checks.
@@ -158,6 +159,11 @@ fn check_volumes(entry: &ServiceResource<'_>, container: &Container, findings: &
 }
 
 fn check_words(container: &Container, at: &SpecPath, findings: &mut Findings) {
+    for index in passwords::in_arguments(container.command.iter().map(String::as_str)) {
+        let message = "plans would show this password, and every user of a node could read it";
+        let hint = "pass it as a variable in `secrets`, or in one of the `files`";
+        findings.error_if_new(at.at("command").at(index), "container-option", message, hint);
+    }
     for (index, option) in container.options.iter().enumerate() {
         if let Some((name, _)) =
             option.strip_prefix("--env=").and_then(|it| it.split_once('=')).filter(|it| is_secret(it.0))

@@ -29,8 +29,12 @@ pub(in crate::features) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) 
         return;
     }
     for (name, service) in cx.spec.present_services().filter(|(_, service)| !service.is_omitted) {
-        let text: String = listed(service).flat_map(|path| [path, "\n"]).collect();
-        for node in cx.spec.eligible_nodes(service).into_iter().filter(|node| !text.is_empty() && cx.answers(node)) {
+        let nodes = cx.spec.eligible_nodes(service).into_iter();
+        for node in nodes.filter(|node| listed(service).next().is_some() && cx.answers(node)) {
+            // A file that the spec no longer lists stays until its service is removed.
+            let earlier = SecretsOnNode { cx, node }.recorded(name).unwrap_or_default();
+            let paths: BTreeSet<&str> = listed(service).chain(earlier.iter().map(String::as_str)).collect();
+            let text: String = paths.into_iter().flat_map(|path| [path, "\n"]).collect();
             ensure_text(cx, (&record(name), node), &text, node::write, found);
         }
     }

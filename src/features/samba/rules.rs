@@ -57,12 +57,13 @@ pub(super) fn check_time_machine(spec: &Spec, entry: &ServiceResource<'_>, samba
         let (sum, ..) = by_mount.entry(mount_name).or_insert((0, image.size.bytes(), name));
         *sum = sum.saturating_add(limit.bytes().saturating_mul(copies));
     }
-    for (sum, size, name) in by_mount.into_values().filter(|(sum, size, _)| sum >= size) {
+    // The file system takes up to a tenth.
+    for (sum, size, name) in by_mount.into_values().filter(|(sum, size, _)| *sum > size / 10 * 9) {
         let [sum, size] = [sum, size].map(ImageSize::of_bytes);
         let message = format!("Time Machine may take {sum} of an image of {size}, so it would stop all writes to it");
         let hint = format!(
             "lower `timeMachine`, which counts for each user of a private share, or raise `storage` (or the `size` of the \
-             image) above {sum}"
+             image) until {sum} is at most 90 % of it"
         );
         findings.error_if_new(entry.path.at("shares").at(name).at("timeMachine"), "time-machine-size", message, hint);
     }

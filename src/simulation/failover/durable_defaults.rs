@@ -8,7 +8,7 @@ use crate::simulation::{harness, node};
 const PAIR: &str = "replica: 2, bricks: [node01:/b/data/b, node02:/b/data/b]";
 const THREE: &str = "replica: 3, bricks: [node01:/b/data/b, node02:/b/data/b, node03:/b/data/b]";
 const POSTGRESQL: &str = "postgresql: {dataDir: /data/pg}";
-const MARIADB: &str = "systemd: {unit: mariadb, packages: [mariadb]}";
+const MARIADB: &str = "systemd: {unit: mariadb, packages: [mariadb], files: {/etc/my.cnf: {content: datadir=/data}}}";
 
 /// Three nodes, and a service with `program` on a volume with these keys.
 fn spec(volume: &str, program: &str) -> String {
@@ -84,8 +84,14 @@ fn a_database_needs_a_volume_with_replicas_unless_the_spec_has_a_reason() {
     for program in [POSTGRESQL, MARIADB] {
         assert_shows(&validate(&spec("bricks: [node01:/b/data/b]", program)), &["error[database-storage]"]);
     }
-    let container = "container: {name: pg, image: docker.io/library/postgres:17}";
-    assert_shows(&validate(&spec(PAIR, container)), &["loses its data at each start"]);
+    for (program, problem) in [
+        ("container: {name: pg, image: docker.io/library/postgres:17}", "loses its data at each start"),
+        ("container: {name: kv, image: docker.io/library/redis:8, volumes: ['/etc/a:/a:ro']}", "loses its data"),
+        ("container: {name: a, image: docker.io/library/a:1, command: [--password, b]}", "would show this password"),
+        ("systemd: redis-server", "keeps its data in /var/lib/redis"),
+    ] {
+        assert_shows(&validate(&spec(PAIR, program)), &[problem]);
+    }
     Cluster::deployed(&format!("{SMALL}      - {MARIADB}\nexceptions: {{database-storage: a shared disk}}\n"));
 }
 

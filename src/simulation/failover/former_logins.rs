@@ -53,16 +53,18 @@ fn a_removed_role_loses_its_login_also_if_an_earlier_release_has_created_it() {
 
 #[test]
 fn secrets_leave_the_nodes_with_their_user_or_their_service() {
+    const OLD_KEY: &str = "/etc/old.key: {secret: {env: K}}, ";
     let mut cluster = Cluster::deployed(&spec(&format!(
         "      - samba: {{users: {USERS}, shares: {{s: {{path: /srv/app/s, write: [ann]}}}}}}
       - mariadb: {{users: {USERS}}}
-      - systemd: {{unit: nginx, packages: [nginx], files: {{/etc/site.key: {{secret: {{env: K}}}}}}}}\n"
+      - systemd: {{unit: nginx, packages: [nginx], files: {{{OLD_KEY}/etc/site.key: {{secret: {{env: K}}}}}}}}\n"
     )));
     let copies = |cluster: &Cluster, user| {
         let paths = SECRETS.map(|path| path.replace("ann", user));
         paths.map(|path| ["node01", "node02"].iter().filter_map(|node| cluster.file(node, &path)).count())
     };
     cluster.edit(BOB, "");
+    cluster.edit(OLD_KEY, "");
     cluster.converge();
     assert_eq!([copies(&cluster, "ann"), copies(&cluster, "bob")], [[2; 3], [0, 0, 2]]);
 
@@ -75,4 +77,5 @@ fn secrets_leave_the_nodes_with_their_user_or_their_service() {
     assert_eq!(copies(&cluster, "ann"), [2; 3]);
     cluster.converge();
     assert_eq!(copies(&cluster, "ann"), [0; 3]);
+    assert!(cluster.file("node01", "/etc/old.key").is_none());
 }

@@ -4,11 +4,12 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::dotenv::{self, Assignment, Misreading};
+use super::interpolation::is_secret_use;
 use super::interpolation::{Lookup, VariableUse};
 use super::loader::{Project, Variables};
-use super::passwords::{self, can_be_secret, has_url_with_password, is_secret_name, is_secret_use};
 use super::variables::LineFault;
 use crate::model::{OtherFile, Position, Source, shell_word};
+use crate::spec::passwords::{self, can_be_secret, has_url_with_password, is_secret_name};
 
 /// Adds the variables of a file to `all`. Its values can use those of `outer`, or else of `all`.
 pub(super) fn read(

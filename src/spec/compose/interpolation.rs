@@ -1,5 +1,7 @@
 //! Replaces variables such as `${PORT:-80}` in a text.
 
+use crate::spec::passwords::{follows, is_secret_name};
+
 /// Defaults can contain further variables.
 const MAX_NESTING: usize = 16;
 /// How many bytes before and after a variable show what it stands for.
@@ -39,6 +41,16 @@ impl VariableUse {
     pub(super) fn is_conventional(&self) -> bool {
         self.is_braced || !self.name.contains(|c: char| c.is_ascii_lowercase())
     }
+}
+
+/// Whether a variable stands for a secret. `earlier` has the arguments before its text.
+pub(super) fn is_secret_use(used: &VariableUse, earlier: &str) -> bool {
+    let host = used.before.rsplit_once("://").map(|(_, it)| it).filter(|it| !it.contains(['/', '@', ' ']));
+    let is_in_url = host.is_some_and(|it| it.contains(':'))
+        && used.after.split(['/', ' ']).next().is_some_and(|it| it.contains('@'));
+    // The dollar signs of a password hash look like variables.
+    let is_hash = !used.is_braced && ["apr1", "argon2i", "argon2id"].contains(&&*used.name);
+    is_secret_name(&used.name) || is_in_url || is_hash || follows(&format!("{earlier}{}", used.before))
 }
 
 pub(super) struct Interpolation<'a> {

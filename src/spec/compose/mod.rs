@@ -17,7 +17,6 @@ mod loader;
 mod merging;
 mod networks;
 mod options;
-mod passwords;
 mod ports;
 mod projects;
 mod scalars;

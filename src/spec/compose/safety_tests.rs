@@ -37,6 +37,8 @@ fn a_password_that_would_be_empty_or_shorter_is_refused_and_not_shown() {
         ("environment: {DB: 'postgres://app:${A}@db/app'}", "", "A is not set"),
         ("environment: {DB: 'host=db password=${A}'}", "", "A is not set"),
         ("environment: {SMTP_HOST: mail, SMTP_PASSWORD: '${A}'}", "", "A is not set"),
+        ("environment: {SMTP_HOST: mail, SMTP_PORT: '${B}', SMTP_PASSWORD: '${A}'}", "", "A is not set"),
+        ("environment: {USERS: 'admin:$apr1$abc$def'}", "", "line 5 of compose.yaml has a `$`"),
         ("command: [redis-server, --requirepass, '${A}']", "", "A is not set"),
         ("command: serve --admin-token=$A", "", "A is not set"),
         ("entrypoint: redis-cli -a ${A} monitor", "", "A is not set"),

@@ -4,8 +4,8 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::interpolation::VariableUse;
-use super::passwords::is_secret_name;
 use crate::model::{Finding, Located, Position, Severity, SpecPath, did_you_mean};
+use crate::spec::passwords::is_secret_name;
 use crate::spec::yaml_tree::{YamlNode, YamlValue};
 
 /// The findings about one application.

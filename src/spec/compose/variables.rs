@@ -10,10 +10,11 @@ use std::sync::Arc;
 
 use super::dotenv::is_comment;
 use super::interpolation::VariableUse;
-use super::passwords::{self, can_be_secret, is_secret_name, is_secret_use};
+use super::interpolation::is_secret_use;
 use super::scalars;
 use super::value::{FindingLog, Value};
 use crate::model::{OtherFile, Position, Source};
+use crate::spec::passwords::{self, can_be_secret, is_secret_name};
 
 const CODE: &str = "compose-password";
 /// The keys whose values are in plans, or in the arguments of Podman.
@@ -69,10 +70,10 @@ impl PasswordCheck<'_> {
     pub(super) fn service(&mut self, service: &Value<'_>, environment: &BTreeMap<String, String>) {
         let keys = service.keys();
         let variables = keys.entries("environment");
-        let is_unset = |(name, _): &&(&str, Value<'_>)| environment.get(*name).is_none_or(String::is_empty);
-        let unset: Vec<&str> = variables.iter().filter(is_unset).map(|(name, _)| *name).collect();
+        let is_set = |name: &str| environment.get(name).is_some_and(|it| !it.is_empty());
+        let names: Vec<_> = variables.iter().map(|(name, _)| (*name, is_set(name))).collect();
         for (name, value) in &variables {
-            let (is_secret, is_optional) = (is_secret_name(name), passwords::is_optional(name, &unset));
+            let (is_secret, is_optional) = (is_secret_name(name), passwords::is_optional(name, &names));
             if is_secret {
                 self.written_password(name, value);
             }

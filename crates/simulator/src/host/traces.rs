@@ -10,11 +10,15 @@ use crate::world::node::Node;
 use crate::{NodeName, Output, World, tls};
 
 const SECRETS: &str = "/etc/bricklayer/secrets/";
+const SECRET_RECORDS: &str = "/var/lib/bricklayer/secret-files/";
 
 fn own_files(node: &Node, devices: &str, owned: &str) -> BTreeSet<String> {
     let is_secret = |path: &&String| devices.split(' ').any(|device| path.starts_with(&format!("{SECRETS}{device}.")));
     let mut files = owned::files(node, owned);
     files.extend(node.files.keys().filter(is_secret).cloned());
+    let records = node.files.iter().filter(|(path, _)| path.starts_with(SECRET_RECORDS));
+    let recorded = records.flat_map(|(_, file)| file.text.lines());
+    files.extend(recorded.filter(|path| node.files.contains_key(*path)).map(str::to_owned));
     files.extend(tls::files::own_links(node).map(str::to_owned));
     files.extend((!node.lockstep.is_empty()).then(|| "/var/lib/bricklayer/lockstep".to_owned()));
     files

@@ -101,13 +101,15 @@ compare_former_accounts() {
   is_chosen=$(objects account | grep / | while read -r user host; do
     echo "(user = '$user' and host like '%/%' and host > '$host' and $(is_within "'$host'" host)) or"
   done)
+  # The sessions end unless the user still has another account.
+  kill="if(user in ($(echo "$accounts" | sed "s/ .*//; s/.*/'&',/") ''), '', concat(' kill user ', quote(user), ';'))"
   # The list of definers opens every table.
   printf '%s\n' 'delimiter //' "if exists (select 1 $former) then select case
     when binary concat(user, '@', host) not in ($definers select '')
-      then concat('user ', user, '\\tdrop user ', quote(user), '@', quote(host), ';')
+      then concat('user ', user, '\\tdrop user ', quote(user), '@', quote(host), ';', $kill)
     when $is_chosen false
       then concat('account ', user, '@', host, ' (first give its views, triggers and routines another definer)\\tdo 0;')
-    else concat('user ', user, '\\talter user ', quote(user), '@', quote(host), ' account lock;') end $former;
+    else concat('user ', user, '\\talter user ', quote(user), '@', quote(host), ' account lock;', $kill) end $former;
   end if //"
 }
 

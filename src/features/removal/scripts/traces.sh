@@ -7,6 +7,10 @@ $units/glusterd.service.d $units/pacemaker.service.d $units/sbd.service.d"
 # own_files DEVICES: prints bricklayer's files and folders. DEVICES has the names of the fence devices.
 own_files() {
   tls_links
+  # The secrets in the `files` of services come first, because their records are among the owned files.
+  grep -shx '/[-A-Za-z0-9_+@=:./]*' /var/lib/bricklayer/secret-files/* | while read -r path; do
+    if [ -f "$path" ]; then printf '%s\n' "$path"; fi
+  done
   owned_files
   for device in $1; do
     for path in /etc/bricklayer/secrets/"$device".*; do if [ -e "$path" ]; then printf '%s\n' "$path"; fi; done

@@ -80,6 +80,22 @@ fn change_users(guide: &Guide) {
     guide.run("backup run nightly").exits(0);
 }
 
+fn remove_user(guide: &Guide) {
+    let ([active, _], lab) = (guide.active_and_standby("db"), &guide.lab);
+    let user = "users:\n            eve: {password: {file: ./app.password}, from: [192.168.7.0/24]}";
+    guide.edit("users:", user);
+    guide.run("apply").exits(0);
+    let password = lab.shell("cat app.password").stdout;
+    let login = format!("-E MYSQL_PWD={} mariadb --ssl -h 192.168.7.98 -u eve", password.trim());
+    lab.sh(
+        active,
+        &format!("systemd-run -u session {login} -e 'do sleep(600)' && sleep 3 && systemctl is-active session"),
+    );
+    guide.edit(user, "users:");
+    guide.run("apply --allow disruptive").exits(0);
+    lab.wait_until(active, "! systemctl is-active session");
+}
+
 fn add_backup(guide: &Guide) {
     let repository = guide.lab.run(&["repository", "ssh"]).exits(0).stdout.trim().to_owned();
     let backup = format!("nightly: {{service: db, password: {{file: ./app.password}}, repository: {repository}}}");
@@ -142,6 +158,7 @@ fn run_all(release: Release) {
     check_tls(&guide);
     convert_an_old_table(&guide);
     add_backup(&guide);
+    remove_user(&guide);
     change_users(&guide);
     let insert = |number| sql(&guide, &format!("insert into numbers (number) values ({number})")).code == 0;
     assert_none_lost(&guide.write_through_failures("db", insert), &numbers(&guide));

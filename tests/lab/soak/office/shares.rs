@@ -80,6 +80,21 @@ fn assert_closed_share_is_reported(guide: &Guide, node: &str) {
     assert_eq!(pid(), before);
 }
 
+fn remove_user(guide: &Guide) {
+    let [active, _] = guide.active_and_standby("files");
+    let user = "users:\n            eve: {password: {file: ./bob.password}}";
+    guide.edit("accounts:\n", "accounts:\n  eve: {uid: 3003}\n");
+    guide.edit("users:", user);
+    guide.run("apply").exits(0);
+    let session = "sleep 600 | PASSWD=forgotten smbclient -U eve //192.168.7.81/scans";
+    guide.lab.sh(active, &format!("systemd-run -u session sh -c '{session}'"));
+    let is_connected = "smbstatus --configfile=/etc/bricklayer/samba/smb.conf --processes | grep -w eve";
+    guide.lab.wait_until(active, is_connected);
+    guide.edit(user, "users:");
+    guide.run("apply --allow disruptive").exits(0);
+    guide.lab.wait_until(active, &format!("! {is_connected}"));
+}
+
 fn run_all(release: Release) {
     let guide = Guide::on_bare_nodes(release, "files.yaml");
     let lab = &guide.lab;
@@ -114,6 +129,7 @@ fn run_all(release: Release) {
     guide.run("apply").exits(0);
     log_in("own-secret").exits(1).prints("LOGON_FAILURE");
     assert_shares(&guide);
+    remove_user(&guide);
     guide.run("status").exits(0);
 }
 

@@ -43,7 +43,8 @@ volume = ctypes.c_void_p(api.glfs_new(b"data00"))
 api.glfs_set_volfile_server(volume, b"tcp", b"localhost", 24007)
 api.glfs_set_logging(volume, b"/dev/null", 0)
 print("connecting", flush=True)
-os._exit(1 if api.glfs_init(volume) or api.glfs_access(volume, b"/pgsql", 0) else 0)"#;
+paths = b"/pgsql", b"/.bricklayer-image"
+os._exit(1 if api.glfs_init(volume) or all(api.glfs_access(volume, it, 0) for it in paths) else 0)"#;
     let command = format!("runuser -u {user} -- timeout -s KILL 20 /usr/bin/python3 -c '{program}'");
     lab.try_sh("node02", &command).prints("connecting").code == 0
 }
