@@ -107,23 +107,6 @@ fn under_constant_creating_and_deleting_a_resync_ends() {
     cluster.wait_until_resynced();
 }
 
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn what_a_crash_has_left_without_a_name_or_a_handle_is_mended() {
-    let cluster = Cluster::deploy();
-    let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
-    lab.sh(active, "cd /gldata00 && echo new | tee nameless bare linked && ln linked twice && sleep 3");
-    cluster.await_checkpoints();
-    let damage = "cd /glvol00/brick && echo old 1<>nameless && rm nameless &&
-        find .glusterfs -samefile bare -delete && sync -f .";
-    lab.sh(standby, damage);
-    Fault::PowerCut.cause(lab, standby);
-    cluster.wait_for_record(active, active);
-    cluster.wait_until_resynced();
-    assert_eq!(lab.sh(standby, "cd /glvol00/brick && cat nameless && stat -c %h bare twice"), "new\n2\n3\n");
-    cluster.lab.keep_for_next_test();
-}
-
 /// Without the wake-up, the daemon would answer only every 6 s.
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]

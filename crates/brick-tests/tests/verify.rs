@@ -1,0 +1,100 @@
+//! `volume verify` finds each kind of difference, and repairs only with evidence or on request.
+
+use std::thread;
+
+use serde_json::Value;
+
+use crate::harness::{Compare, Pair, Resync, for_each_seed, random_changes};
+
+const FILES: &str = "mkdir lost; ln -s rot link; echo good | tee rot owner mode size key linked lost/file";
+const DAMAGE: &str = "echo evil 1<>rot; chown 7 owner; chmod 600 mode; echo more >>size; setfattr -n user.a -v b key
+    rm -r lost; ln linked extra";
+const JOB: &str = "/run/bricklayer/verify-data/job";
+
+/// Compares the bricks, and returns the path and the kind of each difference.
+#[track_caller]
+fn differences(pair: &Pair, depth: &str) -> Vec<String> {
+    let result =
+        pair.sh(&format!("verify {depth} >&2; grep -q done {JOB}; cat /var/lib/bricklayer/verify/data/result"));
+    let result: Value = serde_json::from_str(&result).unwrap();
+    let describe = |it: &Value| format!("{} {}", it["path"].as_str().unwrap(), it["kind"].as_str().unwrap());
+    result["differences"].as_array().unwrap().iter().map(describe).collect()
+}
+
+/// Runs a repair, and the resync with which the daemon answers its marks.
+fn repair_with_resync(pair: &Pair, arguments: &str) {
+    thread::scope(|scope| {
+        let repair = scope.spawn(|| pair.sh(&format!("verify full {arguments}")));
+        while pair.sh("marks node01").is_empty() {
+            assert!(!repair.is_finished(), "the repair has marked nothing");
+        }
+        // The marks are all there when the job has had the time to ask for a heal.
+        pair.sh("await grep -qs 'volume heal' /var/log/glusterfs/cmd_history.log");
+        Resync::new(pair, Compare::Nothing).run();
+    });
+}
+
+#[test]
+#[ignore = "needs root and GlusterFS, see README.md"]
+fn each_kind_of_difference_is_found_and_only_a_full_comparison_reads_contents() {
+    let pair = Pair::start();
+    pair.write(FILES);
+    pair.on_brick("node02", DAMAGE);
+    let mut expected =
+        vec!["/extra extraLink", "/key attributes", "/lost missing", "/mode mode", "/owner owner", "/size size"];
+    assert_eq!(differences(&pair, "quick"), expected);
+    expected.insert(5, "/rot content");
+    assert_eq!(differences(&pair, "full"), expected);
+}
+
+#[test]
+#[ignore = "needs root and GlusterFS, see README.md"]
+fn the_changes_of_a_client_are_no_differences() {
+    for_each_seed(|rng| {
+        let pair = Pair::start();
+        pair.write(&random_changes(rng, 80));
+        let changes = random_changes(rng, 400);
+        thread::scope(|scope| {
+            let client = scope.spawn(|| pair.write(&changes));
+            while !client.is_finished() {
+                assert_eq!(differences(&pair, "full"), [""; 0]);
+            }
+        });
+    });
+}
+
+#[test]
+#[ignore = "needs root and GlusterFS, see README.md"]
+fn there_is_no_result_while_a_brick_is_stale() {
+    let pair = Pair::start();
+    pair.write_alone("echo new >file");
+    assert_eq!(pair.sh("verify full"), "no result: a heal is due or under way");
+    pair.sh("test ! -e /var/lib/bricklayer/verify/data/result");
+}
+
+#[test]
+#[ignore = "needs root and GlusterFS, see README.md"]
+fn two_readable_versions_are_repaired_only_from_the_chosen_node_and_both_are_saved() {
+    let pair = Pair::start();
+    pair.write(FILES);
+    pair.on_brick("node02", DAMAGE);
+    let before = ["node01", "node02"].map(|node| pair.manifest(node));
+    pair.sh("for node in node01 node02; do verify full repair /run/saved $node; done");
+    assert_eq!(["node01", "node02"].map(|node| pair.manifest(node)), before);
+    assert_eq!(pair.sh("marks node01; marks node02"), "");
+
+    repair_with_resync(&pair, "overwrite /run/saved node01");
+    pair.assert_both_have(&before[0]);
+    assert_eq!(pair.sh("cat /run/saved/*/set1/node0[12]*/rot"), "good\nevil");
+}
+
+#[test]
+#[ignore = "needs root and GlusterFS, see README.md"]
+fn a_node_that_cannot_read_a_file_never_becomes_its_source() {
+    let pair = Pair::with_faulty_disks();
+    pair.write("head -c 1M <(yes good) >file");
+    pair.sh("spoil node02 unreadable file 4096");
+    pair.sh("verify full overwrite /run/saved node02");
+    assert!(pair.sh(&format!("cat {JOB}")).contains(r#""skipped": {"path": "/file", "readers": ["node01"]}"#));
+    assert_eq!(pair.sh("marks node01; marks node02; uniq /srv/node01/brick/file | head -n 1"), "good");
+}
