@@ -1,9 +1,10 @@
 //! How a node gets a checkpoint, and loses it. This mirrors `checkpoint.sh`.
 
+use lockstep::Decision;
+
 use crate::contents::Safeguard;
 use crate::event::{Event, Successors};
 use crate::keeper::{Checkpoint, Keeper, Proof, Proposal, Time};
-use crate::rules::Decision;
 use crate::state::{Side, State};
 
 impl State {

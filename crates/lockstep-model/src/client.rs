@@ -1,14 +1,9 @@
 //! The service's GlusterFS client: its connections, its quorum, and what its writes leave on the bricks.
 
+use lockstep::Link;
+
 use crate::event::{Event, Successors};
 use crate::state::{Brick, Connection, Firewall, Holder, Life, Phase, SIDES, Side, State};
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Link {
-    Ok,
-    Silent,
-    Closed,
-}
 
 /// What happens to a write.
 #[derive(Clone, Copy, PartialEq, Eq)]

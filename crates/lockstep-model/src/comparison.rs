@@ -1,8 +1,9 @@
 //! The comparison of the replicas after a power cut.
 
+use lockstep::{Compares, Decision};
+
 use crate::contents::Safeguard;
 use crate::keeper::{Checkpoint, Proof, Time};
-use crate::rules::{Compares, Decision};
 use crate::state::{Side, State};
 
 /// Mirrors `begin_full_comparison` and `comparison.py`. Returns whether the comparison has ended.

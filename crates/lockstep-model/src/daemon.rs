@@ -1,10 +1,11 @@
 //! The daemon's actions, as sequences of operations. This mirrors `actions.sh`.
 
+use lockstep::{Action, Compares, Decision};
+
 use crate::comparison::compare;
 use crate::contents::Safeguard;
 use crate::event::{Event, Successors};
 use crate::faults::cut_power;
-use crate::rules::{Compares, Decision};
 use crate::state::{Brick, Firewall, Holder, Lock, Mode, Phase, Record, Resync, Side, State, Switch, View};
 
 /// The smallest parts of actions. A test can leave one out.
@@ -53,64 +54,51 @@ pub enum Operation {
     ReachSynced,
 }
 
-#[allow(clippy::enum_glob_use)]
-const ACTIONS: [(&str, &[Operation]); 24] = {
+fn operations(action: Action) -> &'static [Operation] {
+    #[allow(clippy::enum_glob_use)]
     use Operation::*;
-    [
-        ("renew", &[Renew]),
-        ("fence", &[Fence]),
-        ("trim", &[Trim]),
-        ("greet", &[RestartResync, NotePeer]),
-        ("trust", &[Trust]),
-        ("adopt", &[Clean, EndResync, RestartResync, RecordAsPeer]),
-        ("yield", &[Clean, RestartResync, RecordPeer]),
-        ("begin", &[Clean, RestartResync, RecordFirst]),
-        ("claim", &[RestartResync, RecordSelf]),
-        ("reopen", &[RestartResync, RecordAgain]),
-        ("release", &[Clean, EndResync, RestartResync, RecordBoth]),
-        ("go_alone", &[HoldOutdated, LowerCount, RejectOutdated, RunAlone]),
-        ("reset", &[RaiseCount, OpenFirewall, RunTogether]),
-        ("grant", &[ResetUnlessAlone, Permit]),
-        ("seal", &[Pause, RaiseCount, OpenFirewall, Promise]),
-        ("resume", &[RunTogether]),
-        ("disconnect", &[Disconnect]),
-        ("clear", &[ClearDirty, ClearBlame, SyncBrick, ReachCleared]),
-        ("blame", &[Compare, BlameDirty, ReachNaming]),
-        ("named", &[SyncBrick, FindLocks, StopHealer, ReachNamed]),
-        ("close", &[BlameDirty, ReleaseLocks, ReachClosing]),
-        ("heal", &[SyncBrick, ReachHealing]),
-        ("healed", &[ReachHealed]),
-        ("sync", &[SyncBrick, ReachSynced]),
-    ]
-};
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub struct Action(u8);
-
-impl Action {
-    pub fn named(name: &str) -> Option<Self> {
-        (0..).zip(ACTIONS).find(|(_, action)| action.0 == name).map(|(index, _)| Self(index))
+    match action {
+        Action::Renew => &[Renew],
+        Action::Fence => &[Fence],
+        Action::Trim => &[Trim],
+        Action::Greet => &[RestartResync, NotePeer],
+        Action::Trust => &[Trust],
+        Action::Adopt => &[Clean, EndResync, RestartResync, RecordAsPeer],
+        Action::Yield => &[Clean, RestartResync, RecordPeer],
+        Action::Begin => &[Clean, RestartResync, RecordFirst],
+        Action::Claim => &[RestartResync, RecordSelf],
+        Action::Reopen => &[RestartResync, RecordAgain],
+        Action::Release => &[Clean, EndResync, RestartResync, RecordBoth],
+        Action::GoAlone => &[HoldOutdated, LowerCount, RejectOutdated, RunAlone],
+        Action::Reset => &[RaiseCount, OpenFirewall, RunTogether],
+        Action::Grant => &[ResetUnlessAlone, Permit],
+        Action::Seal => &[Pause, RaiseCount, OpenFirewall, Promise],
+        Action::Resume => &[RunTogether],
+        Action::Disconnect => &[Disconnect],
+        Action::Clear => &[ClearDirty, ClearBlame, SyncBrick, ReachCleared],
+        Action::Blame => &[Compare, BlameDirty, ReachNaming],
+        Action::Named => &[SyncBrick, FindLocks, StopHealer, ReachNamed],
+        Action::Close => &[BlameDirty, ReleaseLocks, ReachClosing],
+        Action::Heal => &[SyncBrick, ReachHealing],
+        Action::Healed => &[ReachHealed],
+        Action::Sync => &[SyncBrick, ReachSynced],
     }
+}
 
-    pub fn name(self) -> &'static str {
-        ACTIONS[usize::from(self.0)].0
+fn switch_of(action: Action) -> Option<Switch> {
+    match action {
+        Action::GoAlone => Some(Switch::GoAlone),
+        Action::Seal => Some(Switch::Seal),
+        _ => None,
     }
+}
 
-    fn switch(self) -> Option<Switch> {
-        match self.name() {
-            "go_alone" => Some(Switch::GoAlone),
-            "seal" => Some(Switch::Seal),
-            _ => None,
-        }
-    }
-
-    /// The action that a daemon performs next: the rest of an earlier one, or the chosen one.
-    pub fn next(state: &State, side: Side, chosen: Option<Self>) -> Option<Self> {
-        match state[side].pending {
-            Some((Switch::GoAlone, _)) => Self::named("go_alone"),
-            Some((Switch::Seal, _)) => Self::named("seal"),
-            None => chosen,
-        }
+/// The action that a daemon performs next: the rest of an earlier one, or the chosen one.
+pub fn next_action(state: &State, side: Side, chosen: Option<Action>) -> Option<Action> {
+    match state[side].pending {
+        Some((Switch::GoAlone, _)) => Some(Action::GoAlone),
+        Some((Switch::Seal, _)) => Some(Action::Seal),
+        None => chosen,
     }
 }
 
@@ -119,11 +107,11 @@ pub type Omission = Option<(Action, Operation)>;
 
 /// A switch of a mounted client takes one transition for each operation. Any other action takes one in all.
 pub fn act(next: &mut Successors<'_>, side: Side, decision: Decision, omission: Omission) {
-    let Some(action) = Action::next(next.from, side, decision.action) else { return };
-    let operations = ACTIONS[usize::from(action.0)].1;
+    let Some(action) = next_action(next.from, side, decision.action) else { return };
+    let operations = operations(action);
     next.add(Event::DaemonActs, side, |state| {
         let first = state[side].pending.take().map_or(0, |(_, index)| index);
-        let switch = action.switch().filter(|_| state.client.phase_on(side) == Phase::Mounted);
+        let switch = switch_of(action).filter(|_| state.client.phase_on(side) == Phase::Mounted);
         for (index, &operation) in (0..).zip(operations).skip(first.into()) {
             if let Some(switch) = switch.filter(|_| index > first) {
                 state[side].pending = Some((switch, index));
@@ -145,7 +133,7 @@ pub fn crash(next: &mut Successors<'_>, side: Side, decision: Decision, omission
     };
     next.add(Event::DaemonCrashes, side, stop);
     let Some(action) = decision.action.filter(|_| next.from[side].pending.is_none()) else { return };
-    let operations = ACTIONS[usize::from(action.0)].1;
+    let operations = operations(action);
     for done in 1..operations.len() {
         next.add(Event::DaemonCrashes, side, |state| {
             let mut operations = operations[..done].iter().filter(|&&operation| omission != Some((action, operation)));

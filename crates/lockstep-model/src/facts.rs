@@ -1,125 +1,86 @@
 //! The facts that a daemon gathers in a state. This mirrors `facts.sh`.
 
-use std::fmt::Debug;
+use lockstep::{Checkpoint, Current, Facts, Link, Names, Peer};
 
-use crate::client::Link;
-use crate::state::{Brick, Firewall, Holder, Lock, Mode, Phase, Report, Resync, Side, State, View, lower_epochs};
+use crate::state::{Brick, Firewall, Holder, Lock, Phase, Report, Resync, Side, State, View, lower_epochs};
 use crate::trial::Writes;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-enum Names {
-    Many,
-    Few,
-    None,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-enum Checkpoint {
-    None,
-    Common,
-    Foreign,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Facts {
-    side: Side,
-    own: Report,
-    trusted: bool,
-    blames: bool,
-    names: Names,
-    client: Phase,
-    mode: Mode,
-    links: [Link; 2],
-    overdue: bool,
-    stuck: bool,
-    blamed: bool,
-    checkpoint: Checkpoint,
-    steady: bool,
-    unmountable: bool,
-    ignored: bool,
-    view: View,
-    greeted: bool,
-    peer: Report,
-}
-
-impl Facts {
-    pub fn gather(state: &State, side: Side) -> Self {
-        let node = &state[side];
-        let (mut own, mut peer) = (own_report(state, side), node.report);
+pub fn gather(state: &State, side: Side) -> Facts {
+    let node = &state[side];
+    let (mut own, mut peer) = (own_report(state, side), node.report);
+    lower_epochs([&mut own.record, &mut peer.record]);
+    let is_member = node.view == View::Member;
+    let [link, peer_link] = links(state, side);
+    Facts {
+        epoch: own.record.epoch.into(),
+        current: current(own.record.holder, side),
+        brick: own.brick.into(),
+        step: own.step,
+        sealed: own.sealed,
+        unclean: own.unclean,
+        indexed: own.indexed,
+        detached: own.detached,
+        untouched: own.untouched,
+        unmountable: node.unmountable,
         // A node learns only from its peer that it was restored.
-        (own.heard, own.rejects, own.restored) = (false, false, peer.rejects);
-        if node.view != View::Member {
-            peer.brick = Brick::Down;
-        }
-        lower_epochs([&mut own.record, &mut peer.record]);
-        Self {
-            side,
-            own,
-            trusted: node.trusted,
-            blames: node.brick != Brick::Down && (node.replica.blames_data || node.replica.blames_names),
-            names: names(state, side),
-            client: state.client.phase_on(side),
-            mode: node.mode,
-            links: links(state, side),
-            overdue: node.overdue,
-            stuck: node.lock == Lock::Leaked && node.step == Resync::Healing,
-            blamed: node.has_blamed,
-            checkpoint: match state.keeper(side).and_then(|keeper| keeper.checkpoint) {
-                None => Checkpoint::None,
-                Some(checkpoint) if checkpoint.foreign || node.view != View::Member => Checkpoint::Foreign,
-                Some(_) => Checkpoint::Common,
-            },
-            steady: state.keeper(side).is_none_or(|keeper| keeper.steady),
-            unmountable: node.unmountable,
-            ignored: state[side.other()].daemon_hangs,
-            view: if node.view == View::Unseen { View::Unknown } else { node.view },
-            greeted: node.greeted && node.view == View::Member,
-            peer,
-        }
+        restored: peer.rejects,
+        blamed: node.has_blamed,
+        checkpoint: match state.keeper(side).and_then(|keeper| keeper.checkpoint) {
+            None => Checkpoint::None,
+            Some(checkpoint) if checkpoint.foreign || !is_member => Checkpoint::Foreign,
+            Some(_) => Checkpoint::Common,
+        },
+        steady: state.keeper(side).is_none_or(|keeper| keeper.steady),
+        first: side == Side::A,
+        trusted: node.trusted,
+        blames: node.brick != Brick::Down && (node.replica.blames_data || node.replica.blames_names),
+        names: names(state, side),
+        client: state.client.phase_on(side),
+        mode: node.mode,
+        link,
+        overdue: node.overdue,
+        cooling: false,
+        stuck: node.lock == Lock::Leaked && node.step == Resync::Healing,
+        ignored: state[side.other()].daemon_hangs,
+        peer: match node.view {
+            View::Unseen | View::Unknown => Peer::Unknown,
+            View::Member => Peer::Member,
+            View::Off => Peer::Off,
+        },
+        greeted: node.greeted && is_member,
+        heard: peer.heard,
+        peer_asks: peer.asks,
+        peer_link,
+        peer_epoch: peer.record.epoch.into(),
+        peer_current: current(peer.record.holder, side),
+        peer_brick: if is_member { peer.brick } else { Brick::Down }.into(),
+        peer_step: peer.step,
+        peer_sealed: peer.sealed,
+        peer_unclean: peer.unclean,
+        peer_indexed: peer.indexed,
+        peer_detached: peer.detached,
+        peer_untouched: peer.untouched,
+        peer_restored: peer.restored,
     }
+}
 
-    /// The facts as assignments for the shell.
-    pub fn assignments(&self) -> String {
-        let current = |report: &Report| match report.record.holder {
-            Holder::None => "none",
-            Holder::Both => "both",
-            Holder::Only(side) if side == self.side => "me",
-            Holder::Only(_) => "peer",
-        };
-        let twins = |prefix: &str, report: &Report| {
-            let Report { record, brick, step, sealed, unclean, indexed, untouched, detached, restored, .. } = report;
-            format!(
-                "{prefix}epoch={} {prefix}current={} {prefix}brick={brick:?} {prefix}step={step:?} \
-                 {prefix}sealed={sealed} {prefix}unclean={unclean} {prefix}detached={detached} \
-                 {prefix}restored={restored} {prefix}indexed={indexed} {prefix}untouched={untouched}",
-                record.epoch,
-                current(report)
-            )
-        };
-        let others: [(&str, &dyn Debug); 20] = [
-            ("first", &(self.side == Side::A)),
-            ("trusted", &self.trusted),
-            ("blames", &self.blames),
-            ("names", &self.names),
-            ("client", &self.client),
-            ("mode", &self.mode),
-            ("link", &self.links[0]),
-            ("peer_link", &self.links[1]),
-            ("overdue", &self.overdue),
-            ("stuck", &self.stuck),
-            ("blamed", &self.blamed),
-            ("checkpoint", &self.checkpoint),
-            ("steady", &self.steady),
-            ("unmountable", &self.unmountable),
-            ("ignored", &self.ignored),
-            ("cooling", &false),
-            ("peer", &self.view),
-            ("greeted", &self.greeted),
-            ("heard", &self.peer.heard),
-            ("peer_asks", &self.peer.asks),
-        ];
-        let others = others.map(|(name, value)| format!("{name}={value:?}")).join(" ");
-        format!("{} {} {others}", twins("", &self.own), twins("peer_", &self.peer)).to_lowercase()
+fn current(holder: Holder, own_side: Side) -> Current {
+    match holder {
+        Holder::None => Current::None,
+        Holder::Both => Current::Both,
+        Holder::Only(side) if side == own_side => Current::Me,
+        Holder::Only(_) => Current::Peer,
+    }
+}
+
+impl From<Brick> for lockstep::Brick {
+    fn from(brick: Brick) -> Self {
+        match brick {
+            Brick::Up => Self::Up,
+            Brick::Full => Self::Full,
+            Brick::Failing => Self::Failing,
+            Brick::Down => Self::Down,
+        }
     }
 }
 

@@ -1,6 +1,8 @@
 //! The faults, and their repairs.
 
-use crate::client::{Link, Outcome};
+use lockstep::Link;
+
+use crate::client::Outcome;
 use crate::contents::Safeguard;
 use crate::damage;
 use crate::event::{Event, Successors};

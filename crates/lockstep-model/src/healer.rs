@@ -1,7 +1,8 @@
 //! The healer. After the pause, it is GlusterFS's self-heal, which follows the marks and ignores the record.
 
+use lockstep::{Decision, Heals};
+
 use crate::event::{Event, Successors};
-use crate::rules::{Decision, Heals};
 use crate::state::{Brick, Lock, SIDES, Side, UnlockedCopy};
 
 /// The healer of a node works through the indices of that node's brick.

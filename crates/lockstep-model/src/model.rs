@@ -1,33 +1,45 @@
 //! Puts the parts of the model together: all transitions from a state.
 
+use std::collections::HashSet;
+
+use lockstep::{Action, Decision, Facts};
+
 use crate::contents::Safeguard;
-use crate::daemon::{self, Action, Omission, Operation};
+use crate::daemon::{self, Omission, Operation};
 use crate::event::{Event, Successors, Transition};
-use crate::rules::Rules;
+use crate::hash::FastHash;
+use crate::script::Script;
 use crate::state::{Life, Mode, SIDES, Side, State};
-use crate::{checkpoint, client, damage, faults, healer, pacemaker};
+use crate::{checkpoint, client, damage, facts, faults, healer, pacemaker};
 
 /// The cluster, with one version of the protocol.
 pub struct Model {
-    rules: Rules,
+    rules: Box<dyn FnMut(&Facts) -> Decision>,
     omission: Omission,
     pub(crate) omitted_safeguard: Option<Safeguard>,
 }
 
 impl Model {
-    /// Takes the text of `rules.sh`, or a changed one.
+    /// Uses the shipped rules, and checks that their script decides alike.
     #[must_use]
-    pub fn new(rules: &str) -> Self {
-        Self { rules: Rules::load(rules), omission: None, omitted_safeguard: None }
+    pub fn shipped() -> Self {
+        let (mut script, mut checked) = (Script::start(), HashSet::<_, FastHash>::default());
+        Self::with_rules(move |facts| {
+            if checked.insert(*facts) {
+                script.assert_agrees(facts);
+            }
+            lockstep::decide(facts)
+        })
+    }
+
+    /// Uses other rules, to show the harm of a change.
+    pub fn with_rules(rules: impl FnMut(&Facts) -> Decision + 'static) -> Self {
+        Self { rules: Box::new(rules), omission: None, omitted_safeguard: None }
     }
 
     /// From now on, this action leaves out this operation, and all other actions are complete.
-    ///
-    /// # Panics
-    ///
-    /// If there is no such action.
-    pub fn omit(&mut self, action: &str, operation: Operation) {
-        self.omission = Some((Action::named(action).expect("the action exists"), operation));
+    pub fn omit(&mut self, action: Action, operation: Operation) {
+        self.omission = Some((action, operation));
     }
 
     /// From now on, the nodes do without this safeguard, and keep all others.
@@ -35,8 +47,12 @@ impl Model {
         self.omitted_safeguard = Some(safeguard);
     }
 
+    fn decide(&mut self, state: &State, side: Side) -> Decision {
+        (self.rules)(&facts::gather(state, side))
+    }
+
     pub(crate) fn next_action(&mut self, state: &State, side: Side) -> Option<Action> {
-        Action::next(state, side, self.rules.decide(state, side).action)
+        daemon::next_action(state, side, self.decide(state, side).action)
     }
 
     pub(crate) fn add_ordinary_transitions(&mut self, from: &State, found: &mut Vec<Transition>) {
@@ -44,10 +60,10 @@ impl Model {
         client::events(next);
         // A switch affects only the client, so all other events can as well come before or after it.
         if let Some(side) = SIDES.into_iter().find(|&side| from[side].pending.is_some()) {
-            return daemon::act(next, side, self.rules.decide(from, side), self.omission);
+            return daemon::act(next, side, self.decide(from, side), self.omission);
         }
         for side in SIDES.into_iter().filter(|&side| from[side].life != Life::Off) {
-            let decision = self.rules.decide(from, side);
+            let decision = self.decide(from, side);
             checkpoint::events(next, side, decision);
             if !from[side].daemon_hangs && !checkpoint::must_withdraw(from, side, decision) {
                 daemon::act(next, side, decision, self.omission);
@@ -65,7 +81,7 @@ impl Model {
     pub(crate) fn add_faults(&mut self, from: &State, found: &mut Vec<Transition>) {
         let next = &mut Successors { from, found };
         for side in SIDES.into_iter().filter(|&side| from[side].life != Life::Off) {
-            daemon::crash(next, side, self.rules.decide(from, side), self.omission);
+            daemon::crash(next, side, self.decide(from, side), self.omission);
         }
         faults::faults(next);
     }

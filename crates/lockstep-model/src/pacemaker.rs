@@ -1,9 +1,10 @@
 //! Pacemaker: membership, fencing, the delivery of reports, and the placement of the service.
 
+use lockstep::Decision;
+
 use crate::event::{Event, Successors};
 use crate::facts::own_report;
 use crate::faults::cut_power;
-use crate::rules::Decision;
 use crate::state::{Client, Life, Phase, Record, Report, Side, State, View};
 
 impl State {

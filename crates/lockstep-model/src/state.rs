@@ -2,6 +2,8 @@
 
 use std::ops::{Index, IndexMut};
 
+pub use lockstep::{Mode, Phase, Step as Resync};
+
 use crate::contents::{Contents, Safeguard};
 pub use crate::side::{SIDES, Side};
 use crate::trial::Writes;
@@ -50,28 +52,6 @@ pub enum Brick {
 pub enum Gap {
     Hidden,
     Found,
-}
-
-/// The fact `step`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub enum Resync {
-    #[default]
-    Start,
-    Naming,
-    Named,
-    Closing,
-    Healing,
-    Healed,
-    Cleared,
-    Synced,
-}
-
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub enum Mode {
-    #[default]
-    Together,
-    Alone,
-    Paused,
 }
 
 /// What the firewall does with the client's requests to a brick that is not the only current one.
@@ -237,16 +217,6 @@ impl Node {
         self.view = view;
         self.report = Report::default();
     }
-}
-
-/// The fact `client`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub enum Phase {
-    #[default]
-    None,
-    Waiting,
-    Mounting,
-    Mounted,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]

@@ -5,7 +5,7 @@ use std::fmt;
 
 use crate::contents::Contents;
 use crate::event::{Class, Event, Transition};
-use crate::facts::Facts;
+use crate::facts;
 use crate::model::Model;
 use crate::state::{Life, SIDES, State};
 
@@ -26,7 +26,7 @@ impl Counterexample {
         }
         let last = &path[path.len() - 1];
         for side in SIDES.into_iter().filter(|&side| last[side].life != Life::Off) {
-            lines.push(format!("facts of {side:?}: {}", Facts::gather(last, side).assignments()));
+            lines.push(format!("facts of {side:?}: {:?}", facts::gather(last, side)));
         }
         let mut repeated = BTreeSet::new();
         for state in trap.iter().take(200) {
@@ -58,7 +58,7 @@ fn transitions(model: &mut Model, state: &State) -> Vec<Transition> {
 fn describe(model: &mut Model, state: &State, &Transition { event, side, .. }: &Transition) -> String {
     let action = if event == Event::DaemonActs { model.next_action(state, side) } else { None };
     match (action, event.class()) {
-        (Some(action), _) => format!("{side:?} {}", action.name()),
+        (Some(action), _) => format!("{side:?} {action:?}"),
         (None, Class::Fault) => format!("{side:?} {event:?} (fault)"),
         (None, _) => format!("{side:?} {event:?}"),
     }

@@ -3,11 +3,12 @@
 //! Four conditions have no counterexample, because they only save work: `agree` and the state of the brick for
 //! `checkpoints`, `steady` for `resumable`, and `blamed` for `compares`.
 
+use lockstep::{Action, Checkpoint, Compares, Current, Facts, Step, decide};
 use lockstep_model::Event::{BrickIsReplaced, ClockIsSet, DiskLosesCache, LosesPower, Reboots, ReturnsToSnapshot};
-use lockstep_model::{Event, Model, Operation, RULES, Safeguard, Scenario, check, check_safety};
+use lockstep_model::{Event, Model, Operation, Safeguard, Scenario, check, check_safety};
 
-use crate::mutations::{assert_unsafe, changed, without};
 use crate::protocol::holds;
+use crate::weaker_rules::{assert_unsafe, compares_all_instead_of, overruled, result_sees, without};
 
 const LOSSES: &[Event] = &[LosesPower, Reboots, ClockIsSet, DiskLosesCache, BrickIsReplaced, ReturnsToSnapshot];
 const POWER_CUTS: Scenario = Scenario::Series(3, &[LosesPower]);
@@ -15,15 +16,12 @@ const CLOCK_STEP: Scenario = Scenario::Series(2, &[LosesPower, ClockIsSet]);
 const LOST_DISK: Scenario = Scenario::Series(2, &[Reboots, DiskLosesCache]);
 const REBOOT: Scenario = Scenario::Series(2, &[Reboots, LosesPower]);
 
-/// Makes one condition always true, in the rule that sets this result.
-pub fn weakened(result: &str, condition: &str) -> Model {
-    let rule = RULES.lines().find(|line| line.ends_with(&format!("then {result}; fi"))).expect("a rule sets it");
-    assert!(rule.contains(condition), "`{condition}` is not in `{rule}`");
-    changed(rule, &rule.replace(condition, "true"))
+fn forget_promises(facts: &mut Facts) {
+    (facts.sealed, facts.peer_sealed) = (false, false);
 }
 
 pub fn assert_safeguards_are_necessary(cases: &[(Safeguard, Scenario)]) {
-    let mut model = Model::new(RULES);
+    let mut model = Model::with_rules(decide);
     for &(safeguard, scenario) in cases {
         model.omit_safeguard(safeguard);
         assert!(check_safety(&mut model, scenario).is_err(), "{scenario:?} is safe without {safeguard:?}");
@@ -64,9 +62,9 @@ fn a_full_comparison_continues_after_an_interruption() {
 #[test]
 fn the_checks_notice_needless_comparisons() {
     for (mut model, scenario) in [
-        (changed("compares=changes", "compares=all"), Scenario::PowerCut),
-        (changed("resumable=true", ":"), Scenario::InterruptedComparison),
-        (weakened("compares=all", "$unclean"), Scenario::Reboots),
+        (compares_all_instead_of(Compares::Changes), Scenario::PowerCut),
+        (overruled(|decision| decision.resumable = false), Scenario::InterruptedComparison),
+        (result_sees(|it| &mut it.compares, |facts| facts.unclean = true), Scenario::Reboots),
     ] {
         assert_eq!(check(&mut model, scenario).unwrap_err().problem, "a resync reads unchanged files");
     }
@@ -74,31 +72,41 @@ fn the_checks_notice_needless_comparisons() {
 
 #[test]
 fn a_cluster_without_checkpoints_does_not_count_as_recovered() {
-    let counterexample = check(&mut changed("checkpoints=true", ":"), Scenario::Checkpoints(0)).unwrap_err();
+    let counterexample =
+        check(&mut overruled(|decision| decision.checkpoints = false), Scenario::Checkpoints(0)).unwrap_err();
     assert!(counterexample.problem.contains("never recovers"));
 }
 
 #[test]
 fn checkpoints_on_one_replica_keep_the_service_down() {
-    assert!(check(&mut weakened("checkpoints=true", "are_both_current"), Scenario::Checkpoints(1)).is_err());
+    let seem_current = |facts: &mut Facts| {
+        if facts.current == facts.peer_current {
+            (facts.trusted, facts.current, facts.peer_current) = (true, Current::Both, Current::Both);
+        }
+    };
+    assert!(check(&mut result_sees(|it| &mut it.checkpoints, seem_current), Scenario::Checkpoints(1)).is_err());
 }
 
 #[test]
 fn weaker_rules_are_unsafe_after_one_fault() {
-    assert_unsafe(weakened("checkpoints=true", "! $unclean"), &[POWER_CUTS]);
-    for half in ["$unclean", "$peer_unclean"] {
-        assert_unsafe(changed("$unclean || $peer_unclean", half), &[POWER_CUTS]);
-    }
+    assert_unsafe(result_sees(|it| &mut it.checkpoints, |facts| facts.unclean = false), &[POWER_CUTS]);
+    assert_unsafe(result_sees(|it| &mut it.compares, |facts| facts.unclean = false), &[POWER_CUTS]);
+    assert_unsafe(result_sees(|it| &mut it.compares, |facts| facts.peer_unclean = false), &[POWER_CUTS]);
 }
 
 #[test]
 #[ignore = "needs several seconds"]
 fn weaker_rules_are_unsafe_after_several_faults() {
     let snapshot = Scenario::Series(2, &[Reboots, ReturnsToSnapshot]);
-    assert_unsafe(changed(r#""$checkpoint" = common"#, r#""$checkpoint" != none"#), &[snapshot]);
-    assert_unsafe(weakened("compares=changes", "$steady"), &[CLOCK_STEP]);
-    assert_unsafe(weakened("resumable=true", "! has_any_sealed"), &[POWER_CUTS]);
-    assert_unsafe(without("clear", Operation::SyncBrick), &[POWER_CUTS]);
+    let seems_common = |facts: &mut Facts| {
+        if facts.checkpoint == Checkpoint::Foreign {
+            facts.checkpoint = Checkpoint::Common;
+        }
+    };
+    assert_unsafe(result_sees(|it| &mut it.compares, seems_common), &[snapshot]);
+    assert_unsafe(result_sees(|it| &mut it.compares, |facts| facts.steady = true), &[CLOCK_STEP]);
+    assert_unsafe(result_sees(|it| &mut it.resumable, forget_promises), &[POWER_CUTS]);
+    assert_unsafe(without(Action::Clear, Operation::SyncBrick), &[POWER_CUTS]);
 }
 
 #[test]
@@ -128,8 +136,12 @@ fn safeguards_are_necessary_after_two_faults() {
 
 #[test]
 fn a_copy_without_locks_is_unsafe_while_the_client_writes_to_both_bricks() {
-    assert_unsafe(without("named", Operation::StopHealer), &[POWER_CUTS]);
-    assert_unsafe(changed("may_heal naming &&", "may_heal naming named &&"), &[POWER_CUTS]);
-    let rule = RULES.lines().find(|line| line.contains("heals=files")).expect("a rule sets it");
-    assert_unsafe(changed(rule, "if may_heal naming; then heals=files; fi"), &[LOST_DISK]);
+    assert_unsafe(without(Action::Named, Operation::StopHealer), &[POWER_CUTS]);
+    let is_naming = |facts: &mut Facts| facts.step = if facts.step == Step::Named { Step::Naming } else { facts.step };
+    assert_unsafe(result_sees(|it| &mut it.heals, is_naming), &[POWER_CUTS]);
+    let seem_detached = |facts: &mut Facts| {
+        forget_promises(facts);
+        (facts.detached, facts.peer_detached) = (true, true);
+    };
+    assert_unsafe(result_sees(|it| &mut it.heals, seem_detached), &[LOST_DISK]);
 }

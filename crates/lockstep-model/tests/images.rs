@@ -1,14 +1,15 @@
 //! The indices of an image replace the comparison of its contents. The checks notice weaker rules.
 
+use lockstep::Compares;
 use lockstep_model::Event::{
     BothLosePower, BrickIsReplaced, BrickLosesFile, DiskLosesCache, DiskRefusesWrite, LosesPower, Reboots,
     ReturnsToSnapshot,
 };
-use lockstep_model::{Event, Model, RULES, Safeguard, Scenario, check, check_safety};
+use lockstep_model::{Event, Model, Safeguard, Scenario, check, check_safety};
 
-use crate::checkpoints::{assert_safeguards_are_necessary, weakened};
-use crate::mutations::{assert_unsafe, changed};
+use crate::checkpoints::assert_safeguards_are_necessary;
 use crate::protocol::holds;
+use crate::weaker_rules::{assert_unsafe, compares_all_instead_of, result_sees, rule_sees};
 
 const LOSSES: &[Event] = &[
     LosesPower,
@@ -30,23 +31,20 @@ fn replicas_are_equal_after_two_losses() {
 #[test]
 fn a_power_cut_of_both_nodes_needs_no_full_comparison() {
     holds(Scenario::ImagePowerCut);
-    let counterexample = check(&mut changed("compares=others", ":"), Scenario::ImagePowerCut).unwrap_err();
+    let counterexample = check(&mut compares_all_instead_of(Compares::Others), Scenario::ImagePowerCut).unwrap_err();
     assert_eq!(counterexample.problem, "a resync reads unchanged files");
 }
 
 #[test]
 fn both_bricks_must_be_indexed() {
-    for condition in ["$indexed", "$peer_indexed"] {
-        assert_unsafe(
-            weakened("compares=others", condition),
-            &[Scenario::Image(2, &[DiskRefusesWrite, BothLosePower])],
-        );
-    }
+    let scenario = [Scenario::Image(2, &[DiskRefusesWrite, BothLosePower])];
+    assert_unsafe(result_sees(|it| &mut it.compares, |facts| facts.indexed = true), &scenario);
+    assert_unsafe(result_sees(|it| &mut it.compares, |facts| facts.peer_indexed = true), &scenario);
 }
 
 #[test]
 fn a_mount_of_both_bricks_is_unsafe_after_a_power_cut() {
-    assert_unsafe(changed(" && ! $unclean && ! $peer_unclean", ""), &[POWER_CUT]);
+    assert_unsafe(rule_sees("may_mount", |facts| (facts.unclean, facts.peer_unclean) = (false, false)), &[POWER_CUT]);
 }
 
 #[test]
@@ -61,15 +59,15 @@ fn the_service_returns_on_the_good_replica_if_the_image_does_not_mount_on_the_st
 
 #[test]
 fn an_image_that_does_not_mount_is_not_copied_and_costs_no_write() {
-    check_safety(&mut Model::new(RULES), Scenario::Damaged(2)).unwrap();
+    check_safety(&mut Model::shipped(), Scenario::Damaged(2)).unwrap();
 }
 
 #[test]
 fn weaker_rules_for_an_image_that_does_not_mount_are_unsafe() {
-    assert_unsafe(changed("is_source && $unmountable", "false"), &[Scenario::Damaged(2)]);
-    for condition in [" && $untouched", " && $peer_untouched"] {
-        assert_unsafe(changed(condition, ""), &[Scenario::Damaged(2)]);
-    }
+    let scenario = [Scenario::Damaged(2)];
+    assert_unsafe(rule_sees("may_seal", |facts| facts.unmountable = false), &scenario);
+    assert_unsafe(rule_sees("own_image_does_not_mount", |facts| facts.untouched = true), &scenario);
+    assert_unsafe(rule_sees("own_image_does_not_mount", |facts| facts.peer_untouched = true), &scenario);
 }
 
 /// Too slow for the gate. `tests/soak/model` runs it.

@@ -5,3 +5,5 @@ mod damage;
 mod images;
 mod mutations;
 mod protocol;
+mod script;
+mod weaker_rules;

@@ -1,6 +1,9 @@
 //! Every rule is necessary, and the checks notice a weaker protocol.
 
-use lockstep_model::{Model, Operation, RULES, Scenario, check, check_safety};
+use lockstep::{Action, Current, Facts, Peer, RULES, Step};
+use lockstep_model::{Operation, Scenario, check};
+
+use crate::weaker_rules::{assert_unsafe, rule_sees, without, without_rule};
 
 const QUICK: [Scenario; 6] = [
     Scenario::HungDaemon,
@@ -24,30 +27,11 @@ const RARE_RULES: [&str; 8] = [
 ];
 
 fn assert_necessary(rare: bool, scenarios: &[Scenario]) {
-    let is_rare = |rule: &str| RARE_RULES.iter().any(|condition| rule.ends_with(condition));
-    let rules = RULES.lines().filter(|line| line.trim_start().starts_with("when ") && is_rare(line) == rare);
-    assert_ne!(rules.clone().count(), 0);
-    for rule in rules {
-        let mut model = changed(&format!("{rule}\n"), "");
+    for rule in RULES.iter().filter(|rule| RARE_RULES.contains(&rule.name) == rare) {
+        let mut model = without_rule(rule.name);
         let fails = scenarios.iter().any(|&scenario| check(&mut model, scenario).is_err());
-        assert!(fails, "all checks pass without `{}`", rule.trim());
+        assert!(fails, "all checks pass without `{}`", rule.name);
     }
-}
-
-pub fn changed(old: &str, new: &str) -> Model {
-    assert_eq!(RULES.matches(old).count(), 1, "rules.sh must contain `{old}` once");
-    Model::new(&RULES.replace(old, new))
-}
-
-pub fn without(action: &str, operation: Operation) -> Model {
-    let mut model = Model::new(RULES);
-    model.omit(action, operation);
-    model
-}
-
-#[track_caller]
-pub fn assert_unsafe(mut model: Model, scenarios: &[Scenario]) {
-    assert!(scenarios.iter().any(|&scenario| check_safety(&mut model, scenario).is_err()), "the change is safe");
 }
 
 #[test]
@@ -58,35 +42,43 @@ fn every_common_rule_is_necessary() {
 #[test]
 fn weaker_rules_are_unsafe_after_one_fault() {
     // Claim without fencing.
-    assert_unsafe(changed(r#"are_both_current && [ "$peer" = off ]"#, "are_both_current && ! is_member"), &QUICK);
+    let is_member = |facts: &Facts| facts.peer == Peer::Member && facts.greeted && !facts.peer_restored;
+    let seems_off = move |facts: &mut Facts| facts.peer = if is_member(facts) { Peer::Member } else { Peer::Off };
+    assert_unsafe(rule_sees("peer_is_off", seems_off), &QUICK);
     // End the resync although the peer may still write alone.
-    assert_unsafe(changed("$sealed && $peer_sealed", "$sealed"), &QUICK);
+    assert_unsafe(rule_sees("both_have_sealed", |facts| facts.peer_sealed = true), &QUICK);
     // End it with files left to heal.
-    assert_unsafe(changed("! $blames && ! is_paused", "! is_paused"), &QUICK);
+    assert_unsafe(rule_sees("data_is_healed", |facts| facts.blames = false), &QUICK);
     // Resume before the marks are complete.
-    assert_unsafe(changed("source_is_at healing healed && ", ""), &QUICK);
+    assert_unsafe(
+        rule_sees("may_resume", |facts| (facts.step, facts.peer_step) = (Step::Healing, Step::Healing)),
+        &QUICK,
+    );
 }
 
 #[test]
 fn shorter_actions_are_unsafe_after_one_fault() {
-    assert_unsafe(without("reopen", Operation::RestartResync), &QUICK);
-    assert_unsafe(without("go_alone", Operation::HoldOutdated), &QUICK);
-    assert_unsafe(without("grant", Operation::ResetUnlessAlone), &QUICK);
-    assert_unsafe(without("close", Operation::BlameDirty), &QUICK);
+    assert_unsafe(without(Action::Reopen, Operation::RestartResync), &QUICK);
+    assert_unsafe(without(Action::GoAlone, Operation::HoldOutdated), &QUICK);
+    assert_unsafe(without(Action::Grant, Operation::ResetUnlessAlone), &QUICK);
+    assert_unsafe(without(Action::Close, Operation::BlameDirty), &QUICK);
 }
 
 #[test]
 fn a_counterexample_shows_the_problem_the_fault_and_the_facts() {
-    let counterexample = check(&mut changed("  when claim peer_is_off\n", ""), Scenario::Session).unwrap_err();
+    let counterexample = check(&mut without_rule("peer_is_off"), Scenario::Session).unwrap_err();
     let text = format!("{counterexample:?}");
-    for part in ["the service stays down", "(fault)", "view=Off", "peer=off"] {
+    for part in ["the service stays down", "(fault)", "view=Off", "peer: Off"] {
         assert!(text.contains(part), "{part} is not in {text}");
     }
 }
 
 /// Repeats the check of two faults for each mutation. `tests/soak/model` runs it.
 mod soak {
-    use super::{Model, Operation, RULES, Scenario, assert_necessary, assert_unsafe, changed, without};
+    use lockstep::Compares;
+
+    use super::{Action, Current, Facts, Operation, Peer, Scenario, assert_necessary};
+    use crate::weaker_rules::{all_rules_see, assert_unsafe, overruled, rule_sees, without};
 
     const TWO_FAULTS: [Scenario; 1] = [Scenario::Faults(2)];
 
@@ -100,25 +92,30 @@ mod soak {
     #[ignore = "needs half a minute"]
     fn weaker_rules_are_unsafe_after_two_faults() {
         // Open the gate and claim without trust.
-        assert_unsafe(Model::new(&RULES.replace("{ $trusted && ", "{ ").replace("  $trusted && ", "  ")), &TWO_FAULTS);
+        assert_unsafe(all_rules_see(|facts| facts.trusted = true), &TWO_FAULTS);
         // Trust any record once the peer is off.
-        assert_unsafe(changed(r#"{ [ "$current" = me ] && [ "$peer" = off ]; }"#, r#"[ "$peer" = off ]"#), &TWO_FAULTS);
+        let is_current =
+            |facts: &mut Facts| facts.current = if facts.peer == Peer::Off { Current::Me } else { facts.current };
+        assert_unsafe(rule_sees("record_is_confirmed", is_current), &TWO_FAULTS);
         // Accept a replica from a snapshot.
-        assert_unsafe(Model::new(&RULES.replace("$peer_restored", "false").replace("$restored", "false")), &TWO_FAULTS);
+        assert_unsafe(all_rules_see(|facts| (facts.restored, facts.peer_restored) = (false, false)), &TWO_FAULTS);
         // Trust the marks after a power cut.
-        assert_unsafe(changed("then compares=all", "then :"), &TWO_FAULTS);
+        assert_unsafe(overruled(|decision| decision.compares = Compares::Nothing), &TWO_FAULTS);
         // Release locks in a resync that has begun again after its pause.
-        assert_unsafe(changed("finds_locks=false", "finds_locks=true"), &TWO_FAULTS);
+        assert_unsafe(overruled(|decision| decision.finds_locks = true), &TWO_FAULTS);
         // Go alone before the node with the current replica has the record.
-        assert_unsafe(changed(r#" && { [ "$current" = me ] || agree; }"#, ""), &TWO_FAULTS);
+        let is_mine = |facts: &mut Facts| {
+            facts.current = if facts.current == Current::Peer { Current::Me } else { facts.current }
+        };
+        assert_unsafe(rule_sees("may_write_alone", is_mine), &TWO_FAULTS);
     }
 
     #[test]
     #[ignore = "needs half a minute"]
     fn shorter_actions_are_unsafe_after_two_faults() {
-        assert_unsafe(without("greet", Operation::RestartResync), &TWO_FAULTS);
-        assert_unsafe(without("seal", Operation::RaiseCount), &TWO_FAULTS);
-        assert_unsafe(without("heal", Operation::SyncBrick), &TWO_FAULTS);
-        assert_unsafe(without("sync", Operation::SyncBrick), &TWO_FAULTS);
+        assert_unsafe(without(Action::Greet, Operation::RestartResync), &TWO_FAULTS);
+        assert_unsafe(without(Action::Seal, Operation::RaiseCount), &TWO_FAULTS);
+        assert_unsafe(without(Action::Heal, Operation::SyncBrick), &TWO_FAULTS);
+        assert_unsafe(without(Action::Sync, Operation::SyncBrick), &TWO_FAULTS);
     }
 }

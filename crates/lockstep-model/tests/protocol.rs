@@ -1,10 +1,10 @@
 //! The shipped rules keep the promise, and are live.
 
-use lockstep_model::{Model, RULES, Scenario, check};
+use lockstep_model::{Model, Scenario, check};
 
 #[expect(clippy::print_stdout, reason = "`--nocapture` shows the size of the search")]
 pub fn holds(scenario: Scenario) {
-    match check(&mut Model::new(RULES), scenario) {
+    match check(&mut Model::shipped(), scenario) {
         Ok(states) => println!("{scenario:?}: {states} states"),
         Err(counterexample) => panic!("{counterexample:?}"),
     }

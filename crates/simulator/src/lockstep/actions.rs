@@ -1,8 +1,9 @@
 //! The actions that the rules choose from, as in `actions.sh`. Nothing interrupts a simulated action.
 
+use lockstep::{Action, Compares, Decision, Mode, Phase, Step};
+
 use super::facts::{LONGEST_PAUSE_MS, Observation};
-use super::rules::{Action, Mode, Phase, Step};
-use super::state::{HealStart, Holder, LockstepState, Reach, Side};
+use super::state::{HealStart, Holder, LockstepState, Reach, Run, Side};
 use crate::World;
 use crate::gluster::bricks;
 use crate::gluster::state::BrickRef;
@@ -13,11 +14,12 @@ const COOLING_MS: u64 = 30_000;
 
 impl LockstepState {
     /// Returns whether the action has succeeded.
-    pub(super) fn act(&mut self, world: &mut World, action: Action, seen: &Observation) -> bool {
+    pub(super) fn act(&mut self, world: &mut World, decision: Decision, seen: &Observation) -> bool {
+        let Some(action) = decision.action else { return false };
         let Observation { facts, peer } = seen;
         let next_even = facts.epoch.max(facts.peer_epoch) / 2 * 2 + 2;
         let state = &mut self.volatile;
-        state.clean |= facts.cleans(action);
+        state.clean |= decision.cleans;
         match action {
             // See the list of simplifications in `mod.rs`.
             Action::Renew | Action::Fence | Action::Trim => return false,
@@ -41,7 +43,7 @@ impl LockstepState {
             Action::Resume => state.mode = Mode::Together,
             Action::Disconnect => self.close_connections(world, Side::Peer),
             Action::Clear => self.clear(world),
-            Action::Blame => self.blame(world, seen),
+            Action::Blame => self.blame(world, peer.run, decision.compares),
             Action::Named => state.step = Step::Named,
             Action::Close => state.step = Step::Closing,
             Action::Heal => {
@@ -133,8 +135,8 @@ impl LockstepState {
     }
 
     /// Marks the files that differ, and the root directory. The comparison itself takes no time here.
-    fn blame(&mut self, world: &mut World, Observation { facts, peer }: &Observation) {
-        if facts.compares_all() {
+    fn blame(&mut self, world: &mut World, peer_run: Run, compares: Compares) {
+        if compares != Compares::Nothing {
             for (own, other) in self.brick_pairs(world) {
                 let Some(key) = world.brick_key(&other.uuid, &other.path) else { continue };
                 let other_files = world.brick(&other.uuid, &other.path).map_or(0, |(_, directory)| directory.files);
@@ -143,7 +145,7 @@ impl LockstepState {
                     *pending = (directory.files.abs_diff(other_files) + 1).max(*pending);
                 });
             }
-            self.volatile.blamed_run = Some(peer.run);
+            self.volatile.blamed_run = Some(peer_run);
         }
         self.volatile.step = Step::Naming;
     }

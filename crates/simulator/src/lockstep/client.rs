@@ -2,7 +2,8 @@
 //!
 //! The client never reads the record. Like the real one, it acknowledges a write once `quorum-count` bricks have it.
 
-use super::rules::{Link, Mode};
+use lockstep::{Link, Mode};
+
 use super::state::{Client, Connection, LockstepState, Reach, Side};
 use crate::gluster::state::{BrickRef, Volume};
 use crate::host::disk::Process;

@@ -1,7 +1,8 @@
 //! The rounds of the lockstep daemon, as in `daemon.sh`.
 
+use lockstep::{Heals, decide};
+
 use super::report::{self, Report};
-use super::rules::{self, Brick, Step};
 use super::state::LockstepState;
 use crate::gluster::state::{BrickRef, Volume};
 use crate::systemd::state::Active;
@@ -45,8 +46,8 @@ fn run_round(world: &mut World, state: &mut LockstepState) -> bool {
     }
     let Some(seen) = state.observe(world) else { return false };
     let facts = &seen.facts;
-    let decision = rules::decide(facts);
-    state.volatile.runs_healer = facts.step == Step::Healing && facts.is_source() && facts.brick != Brick::Down;
+    let decision = decide(facts);
+    state.volatile.runs_healer = decision.heals == Heals::Data;
     let report = Report {
         run: state.volatile.run,
         echo: state.volatile.noted_run,
@@ -62,7 +63,7 @@ fn run_round(world: &mut World, state: &mut LockstepState) -> bool {
     };
     let has_published = report::publish(world, &state.setup, &report, decision.gate);
     state.forget_failed_start(world, facts, decision.gate);
-    decision.action.is_some_and(|action| state.act(world, action, &seen)) || has_published
+    state.act(world, decision, &seen) || has_published
 }
 
 /// Whether a daemon's healer copies from the brick `source` now.

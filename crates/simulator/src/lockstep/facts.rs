@@ -1,7 +1,8 @@
 //! Gathers the facts for the rules from the simulated cluster, as `facts.sh` does on a node.
 
+use lockstep::{Brick, Current, Facts, Link, Names, Peer, Phase, Step};
+
 use super::report::{self, Report};
-use super::rules::{Brick, Current, Facts, Link, Names, Peer, Phase, Step};
 use super::state::{Holder, Identity, LockstepState, Reach, Record, Run, Setup, Side};
 use crate::World;
 use crate::gluster::bricks;

@@ -1,7 +1,8 @@
 //! Clears a failed start that a missing brick may have caused, as `publish.sh` does. Pacemaker would never try that node
 //! again.
 
-use super::rules::{Current, Facts, Link, Mode, Phase};
+use lockstep::{Current, Facts, Link, Mode, Phase};
+
 use super::state::LockstepState;
 use crate::pacemaker::cib::state::OperationKind;
 use crate::pacemaker::partition;

@@ -1,6 +1,6 @@
 //! Simulates the lockstep protocol (`docs/lockstep.md`). Most modules mirror a script in `src/features/lockstep/program`.
 //!
-//! A daemon gathers facts from its own node and its own CIB, decides with the shipped rules, and acts on the record,
+//! A daemon gathers facts from its own node and its own CIB, decides with `lockstep::decide`, and acts on the record,
 //! the client and the bricks. Some things are simpler than on real nodes, and only `crates/lockstep-model` covers them:
 //!
 //! - An action is never interrupted.
@@ -19,8 +19,5 @@ mod failed_start;
 pub(crate) mod other_clients;
 pub(crate) mod progress;
 mod report;
-mod rules;
 pub(crate) mod state;
-#[cfg(test)]
-mod tests;
 pub(crate) mod unit;

@@ -2,7 +2,8 @@
 
 use std::fmt;
 
-use super::rules::{Brick, Peer, Step};
+use lockstep::{Brick, Peer, Step};
+
 use super::state::{Holder, Record, Run, Setup};
 use crate::pacemaker::cib::state::CibNodeState;
 use crate::pacemaker::partition;

@@ -1,8 +1,8 @@
 //! The state of the lockstep protocol on one node, as in `state.sh`.
 
+use lockstep::{Mode, Step};
 use serde::{Deserialize, Serialize};
 
-use super::rules::{Mode, Step};
 use crate::NodeName;
 use crate::gluster::state::{BrickRef, Volume};
 use crate::host::disk::Process;

@@ -1,5 +1,5 @@
 # The rules of the lockstep protocol (docs/lockstep.md). They read facts and choose one action. They run no program and
-# change nothing. The model check in crates/lockstep-model runs this file, and removes each `when` line in turn.
+# change nothing. crates/lockstep has the same rules, and the model check fails if the two ever decide differently.
 #
 # Facts about this node. Those with a `peer_` twin are also in the peer's last report.
 #
