@@ -43,7 +43,7 @@ fn each_kind_of_difference_is_found_and_only_a_full_comparison_reads_contents() 
     let mut expected =
         vec!["/extra extraLink", "/key attributes", "/lost missing", "/mode mode", "/owner owner", "/size size"];
     assert_eq!(differences(&pair, "quick"), expected);
-    expected.insert(5, "/rot content");
+    expected.insert(5, "/rot contents");
     assert_eq!(differences(&pair, "full"), expected);
 }
 
