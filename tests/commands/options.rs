@@ -135,7 +135,9 @@ impl Folder {
     /// The stored procedures, and the journal, which has every command that changes a node.
     fn records(&self) -> BTreeMap<OsString, String> {
         let files = fs::read_dir(self.0.path().join(STATE)).unwrap().map(Result::unwrap);
-        let files = files.filter(|file| !file.file_name().to_string_lossy().starts_with("world"));
+        // Any command that sees the stored spec notes its version.
+        let is_record = |name: &str| !name.starts_with("world") && !name.starts_with("version-of-");
+        let files = files.filter(|file| is_record(&file.file_name().to_string_lossy()));
         let texts = files.map(|file| (file.file_name(), fs::read_to_string(file.path()).unwrap()));
         texts.filter(|(_, text)| !text.is_empty()).collect()
     }
