@@ -211,7 +211,7 @@ impl Planner for DatabaseStorage {
 }
 
 impl Problems for DatabaseStorage {
-    fn problems(&self, cx: &PlanContext<'_>) -> Vec<String> {
+    fn risks(&self, cx: &PlanContext<'_>) -> Vec<String> {
         let problem = |(volume, service)| {
             let apply = cx.suggest(Next::ApplyAllowing(&[Risk::Disruptive]));
             format!("the caches of volume {volume} can lose writes of the database of service {service}: run {apply}")

@@ -14,6 +14,7 @@ pub(crate) struct UnsafeFilesystem<'a> {
     pub(crate) node: &'a NodeName,
     pub(crate) message: String,
     pub(crate) hint: String,
+    pub(crate) is_writable: bool,
 }
 
 /// A brick of the spec, with the file system that it is on or will be on.
@@ -114,7 +115,8 @@ impl<'a> BrickPlace<'a> {
                 (format!("is mounted without `{DIRSYNC}`, so a power cut can undo a synced rename"), self.add_dirsync())
             }
         };
-        Some(UnsafeFilesystem { node, message: format!("{mount} on {node} {problem}"), hint })
+        let is_writable = !matches!(flaw, Some(DurabilityFlaw::ReadOnly));
+        Some(UnsafeFilesystem { node, message: format!("{mount} on {node} {problem}"), hint, is_writable })
     }
 
     fn other_filesystem(&self) -> String {

@@ -25,7 +25,14 @@ impl ReportRoles {
 
 pub(crate) trait Problems: Sync {
     /// Why a cluster with Pacemaker is degraded.
-    fn problems(&self, cx: &PlanContext<'_>) -> Vec<String>;
+    fn problems(&self, _: &PlanContext<'_>) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Further reasons, which do not keep `node update` from running. See [`Status::standing_risks`].
+    fn risks(&self, _: &PlanContext<'_>) -> Vec<String> {
+        Vec::new()
+    }
 }
 
 pub(crate) trait Notices: Sync {

@@ -433,6 +433,7 @@ pub(crate) mod tests {
             }],
             omitted: Vec::new(),
             separate_problems: Vec::new(),
+            standing_risks: Vec::new(),
             reminders: Vec::new(),
             first_command: None,
         }

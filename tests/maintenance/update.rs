@@ -66,6 +66,20 @@ fn the_active_node_is_updated_last_and_only_after_a_confirmation() {
 }
 
 #[test]
+fn a_risk_of_the_setup_does_not_prevent_a_reboot_and_is_named_afterwards() {
+    let folder = tempfile::tempdir().unwrap();
+    let (spec, state) = (folder.path().join("spec.yaml"), folder.path().join("state"));
+    let volume = "volumes:\n  spare: {replica: 2, lockstep: false, bricks: [node01:/bricks/s/b, node02:/bricks/s/b]}\n";
+    let text = fs::read_to_string(QUICKSTART).unwrap().replace("volumes:\n", volume);
+    fs::write(&spec, &text).unwrap();
+    assert_eq!(run_any(&spec, &state, &["apply", "--yes"]).0, 0);
+    fs::write(&spec, text.replace("lockstep: false, ", "")).unwrap();
+    assert_eq!(run_any(&spec, &state, &["status"]).0, 2);
+    let (code, output) = run_any(&spec, &state, &["node", "reboot", "--yes"]);
+    assert!(code == 0 && output.contains("rebooted node02, node01; ") && !output.contains("is healthy"), "{output}");
+}
+
+#[test]
 fn a_simulated_reboot_takes_only_simulated_time() {
     run_quickstart(deployed().path(), 0, &["node", "reboot", "--yes", "--timeout", "90s"]);
 }

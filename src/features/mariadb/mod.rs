@@ -65,6 +65,10 @@ impl Planner for MariadbServers {
 
 impl Problems for MariadbServers {
     fn problems(&self, cx: &PlanContext<'_>) -> Vec<String> {
-        MariadbServer::all(cx).flat_map(|server| [server.problem(), server.unsafe_tables()]).flatten().collect()
+        MariadbServer::all(cx).filter_map(|server| server.problem()).collect()
+    }
+
+    fn risks(&self, cx: &PlanContext<'_>) -> Vec<String> {
+        MariadbServer::all(cx).filter_map(|server| server.unsafe_tables()).collect()
     }
 }

@@ -24,6 +24,9 @@ pub struct Status {
     /// Those of `because` that do not follow from the loss of a node or a replica.
     #[serde(skip)]
     pub separate_problems: Vec<String>,
+    /// Those of `because` that are risks of the setup. They are the same after the restart of a node, or gone.
+    #[serde(skip)]
+    pub standing_risks: Vec<String>,
     /// Problems that need attention soon, although everything works now, one sentence each.
     pub notices: Vec<String>,
     /// Those of `notices` that give advice about the setup. The short output omits those that do not fit.

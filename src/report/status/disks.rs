@@ -4,7 +4,12 @@ use crate::model::{Observed, UnknownReason};
 use crate::observed::{PlanContext, durability, system_disks};
 use crate::tools::disks::filesystems;
 
-pub(super) fn check(cx: &PlanContext<'_>, degraded: &mut Vec<String>, unknown: &mut Vec<String>) {
+pub(super) fn check(
+    cx: &PlanContext<'_>,
+    degraded: &mut Vec<String>,
+    unknown: &mut Vec<String>,
+    risks: &mut Vec<String>,
+) {
     for node in cx.spec.nodes.keys().filter(|node| cx.answers(node)) {
         degraded.extend(system_disks::problems(cx, node).iter().map(|(message, hint)| format!("{message}: {hint}")));
         if let Observed::Unknown(why) = cx.query(node, &filesystems::query())
@@ -17,5 +22,9 @@ pub(super) fn check(cx: &PlanContext<'_>, degraded: &mut Vec<String>, unknown: &
             unknown.push(format!("the file systems of the bricks are unknown: {why}"));
         }
     }
-    degraded.extend(durability::of_used_bricks(cx).iter().map(|it| format!("{}: {}", it.message, it.hint)));
+    for filesystem in durability::of_used_bricks(cx) {
+        let problem = format!("{}: {}", filesystem.message, filesystem.hint);
+        risks.extend(filesystem.is_writable.then(|| problem.clone()));
+        degraded.push(problem);
+    }
 }

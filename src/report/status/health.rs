@@ -70,6 +70,7 @@ pub(super) fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: 
         let problems: Vec<String> = roles.problems.iter().flat_map(|feature| feature.problems(cx)).collect();
         status.separate_problems.extend_from_slice(&problems);
         degraded.extend(problems);
+        status.standing_risks.extend(roles.problems.iter().flat_map(|feature| feature.risks(cx)));
         let mut reminders = Vec::new();
         let reasons = Reasons { degraded: &mut degraded, unknown: &mut unknown, reminders: &mut reminders };
         status.manager = Some(ManagerStatus { failover: failover::status(cx, reasons), ..manager });
@@ -77,8 +78,9 @@ pub(super) fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: 
     }
     if !has_other_manager {
         let first = degraded.len();
-        degraded.extend(spec_errors::problems(cx));
-        disks::check(cx, &mut degraded, &mut unknown);
+        status.standing_risks.extend(spec_errors::problems(cx));
+        degraded.extend_from_slice(&status.standing_risks);
+        disks::check(cx, &mut degraded, &mut unknown, &mut status.standing_risks);
         boot::check(cx, &mut degraded, &mut status.notices);
         roles.parts.iter().for_each(|feature| feature.add_status(cx, status, &mut degraded));
         status.separate_problems.extend_from_slice(&degraded[first..]);

@@ -62,6 +62,7 @@ fn of_nodes(cx: &PlanContext<'_>) -> Status {
         certificates: Vec::new(),
         omitted: Vec::new(),
         separate_problems: Vec::new(),
+        standing_risks: Vec::new(),
         reminders: Vec::new(),
         first_command: None,
     }

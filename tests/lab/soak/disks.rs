@@ -19,6 +19,10 @@ mounts:
 ";
 const MOUNT_AND_BRICK: &str = "grep ' /disk ' /proc/self/mountinfo && pgrep -x glusterfsd";
 
+/// In a container, systemd ignores the devices in `/etc/fstab`.
+const MOUNT_AT_BOOT: &str = r"cd /etc/systemd/system && printf '%s\n' [Unit] Before=glusterd.service [Service] \
+Type=oneshot 'ExecStart=mount /disk' [Install] WantedBy=multi-user.target >fstab.service && systemctl enable fstab";
+
 /// The unit takes all room that becomes free later.
 const FILL: &str = "\
 mkdir /var/fill && cd /var/fill && touch large rest || exit
@@ -70,6 +74,7 @@ fn a_new_brick_on_an_ordinary_mount_keeps_a_synced_rename_and_glusterd_its_files
     for (node, kind) in NODES.into_iter().zip(["xfs", "ext4"]) {
         let line = format!("/dev/vdc /disk {kind} defaults 0 0");
         lab.sh(node, &format!("mkfs.{kind} -q /dev/vdc && mkdir /disk && echo {line} >>/etc/fstab && mount /disk"));
+        lab.sh(node, MOUNT_AT_BOOT);
     }
     let refused = cluster.run("apply --yes").stdout;
     let hint = refused.split('`').find(|part| part.starts_with("sed ")).unwrap_or_else(|| panic!("{refused}"));

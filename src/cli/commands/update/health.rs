@@ -26,12 +26,18 @@ pub(super) async fn settled_status(cluster: &mut dyn Cluster, interrupt: &Interr
     cluster.status().await
 }
 
-/// Why the cluster is not healthy, except for the failovers that only the upgrade of the other nodes brings back.
+/// Why the cluster is not healthy, except for the risks of its setup, and the failovers that only the upgrade of the other
+/// nodes brings back.
 pub(super) fn problems(status: &Status) -> Vec<String> {
     let expected =
         status.manager.iter().flat_map(|manager| &manager.failover).filter(|failover| failover.awaits_upgrade);
     let expected: Vec<String> = expected.map(FailoverStatus::sentence).collect();
-    status.because.iter().filter(|reason| !expected.contains(reason)).cloned().collect()
+    status
+        .because
+        .iter()
+        .filter(|reason| !expected.contains(reason) && !status.standing_risks.contains(reason))
+        .cloned()
+        .collect()
 }
 
 /// Why the cluster is not healthy `now`, and the nodes that were fenced since `before`, one sentence each.
