@@ -62,6 +62,7 @@ fn transient_state(world: &World) -> NormalizedState {
             let failed = state.history.iter().filter(|(_, history)| history.failed().is_some());
             lines.extend(failed.map(|(id, _)| format!("{name} has recorded that {id} failed on {member}")));
         }
+        lines.extend(node.files.contains_key("/run/bricklayer/tls-switch").then(|| format!("{name} is switching TLS")));
         for (path, file) in &node.files {
             let servers = node
                 .resources
@@ -113,7 +114,8 @@ pub fn normalize_configured(world: &World, spec: &Spec) -> NormalizedState {
 /// set to their defaults.
 fn without_history(line: &str) -> String {
     let is_default = |word: &str| ["network.ping-timeout=42", "client.tcp-user-timeout=0"].contains(&word);
-    let has_history = |word: &str| ["indexed=", "user.", "features.shard="].iter().any(|start| word.starts_with(start));
+    let has_history =
+        |word: &str| ["indexed=", "dirsync=", "user.", "features.shard="].iter().any(|start| word.starts_with(start));
     let is_relevant = |word: &&str| !has_history(word) && !is_default(word);
     let normalize_value = |word: &str| match word.split_once('=') {
         Some((name, "1GB")) => format!("{name}=1024MB"),
@@ -143,7 +145,12 @@ fn persistent_files(node: &Node) -> impl Iterator<Item = (&String, &String)> {
 
 /// The files and the CIB of a node, which are the largest part of its state.
 fn file_lines(name: &Machine, node: &Node) -> Vec<String> {
-    let files = persistent_files(node).map(|(path, content)| format!("{name} file {path} {content}"));
+    let files = persistent_files(node).map(|(path, content)| {
+        // A certificate has a random key and the time of its creation before its names.
+        let is_certificate = path.starts_with("/etc/bricklayer/tls/") && content.starts_with("simulated ");
+        let content = content.rsplit_once(' ').filter(|_| is_certificate).map_or(content.as_str(), |(_, names)| names);
+        format!("{name} file {path} {content}")
+    });
     files.chain(cib_lines(node).map(|line| format!("{name} cib {line}"))).collect()
 }
 
@@ -235,12 +242,12 @@ impl StateNormalizer<'_> {
                 image: _,
                 syncs_shards: _,
                 reserved_bytes: _,
-                has_dirsync_flag: _,
+                has_dirsync_flag,
             } = directory;
             let volume = volume_id.as_ref().map_or("none", |id| self.volume_name(id));
             format!(
                 "directory {path} volume={volume} indexed={indexed} files={files} blames={blames:?} \
-                 split={split_brain} crawl={} online={} databases={:?}",
+                 split={split_brain} dirsync={has_dirsync_flag} crawl={} online={} databases={:?}",
                 crawl_ms.is_some(),
                 process.is_some() && self.should_run(volume),
                 databases.iter().map(|(path, database)| (path, &database.version)).collect::<Vec<_>>()

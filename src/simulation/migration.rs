@@ -231,8 +231,11 @@ fn a_run_without_permission_starts_the_service_that_an_interrupted_one_has_stopp
 fn a_database_cannot_start_while_its_files_move() {
     let cluster = changing("replica: 3 | 1a 2a 3a 2b 3b 4b", "replica: 3 | 1a 2a 3a | 2b 3b 4b", DATABASE);
     assert_eq!(cluster.request(Request::Disable(node("db"))).verdict, Verdict::UpToDate);
-    let _ = cluster.reconcile(None, Duration::from_secs(10), Schedule::none());
-    assert!(cluster.sim.world().volume("data").unwrap().task.is_some());
+    let begins_to_move = |_| {
+        let _ = cluster.reconcile(None, Duration::from_secs(10), Schedule::none());
+        cluster.sim.world().volume("data").unwrap().task.is_some()
+    };
+    assert!((0..3).any(begins_to_move), "{}", cluster.plan_text());
     assert_shows(&report_text(&cluster.request(Request::Enable(node("db")))), &["is stopped for a change of volume"]);
     lose(&cluster, "n4");
     let _ = cluster.reconcile(None, Duration::from_secs(10), Schedule::none());

@@ -82,7 +82,9 @@ fn an_omitted_service_keeps_running_and_fails_over_until_it_is_set_to_absent() {
         assert_eq!(nodes_running(&sim, "db"), ["node02"]);
     }
     let sim = create_cluster();
-    let removed = parse(&[CLUSTER, DATA, SERVICES, "  db: {state: absent}\n"]);
+    // Without its service, the mount would be on both nodes, and without lockstep.
+    let data = DATA.replace("path: /data", "path: /data, state: absent");
+    let removed = parse(&[CLUSTER, &data, SERVICES, "  db: {state: absent}\n"]);
     assert_eq!(apply(&sim, &removed), Some(Verdict::UpToDate));
     assert!(nodes_running(&sim, "db").is_empty());
     assert_eq!(nodes_running(&sim, "web").len(), 1);

@@ -134,8 +134,11 @@ impl SpecTemplate {
             "hosts": if self.managed_hosts { "managed" } else { "unmanaged" },
             "nodes": nodes,
             "volumes": { "data": { "replica": self.nodes, "bricks": bricks } },
-            "mounts": { "data": { "volume": "data", "path": "/data" } },
+            "mounts": { "data": { "volume": "data", "path": "/data", "image": false } },
         });
+        if self.nodes == 2 && self.service == GeneratedState::Missing {
+            spec["volumes"]["data"]["lockstep"] = json!(false);
+        }
         if self.has_pacemaker {
             let start = if self.start_after_heal { "afterHeal" } else { "onBoot" };
             spec["corosync"] = json!({ "token": self.token, "start": start });

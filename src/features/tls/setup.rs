@@ -53,7 +53,8 @@ fn node(cx: &PlanContext<'_>, tls: &ClusterTls, name: &NodeName, found: &mut Ass
     // A pool that is in use does not wait for a new node.
     let is_new_pool = !tls.nodes.values().any(|node| node.is_in_use());
     found.delay(&ready, |step| {
-        step.provides.contains(&running) || step.subject == subjects::peer(name) || (is_new_pool && step.changes_pool())
+        let needs_pool = step.changes_pool() || step.subject.kind == SubjectKind::Peer;
+        step.provides.contains(&running) || step.subject == subjects::peer(name) || (is_new_pool && needs_pool)
     });
     found.add_step(step.because(steps::change("TLS for management", with_tls)).provides(ready));
 }

@@ -42,7 +42,11 @@ impl ClusterTls {
         let (mut nodes, mut unknown) = (BTreeMap::new(), BTreeMap::new());
         for name in cx.spec.nodes.keys().cloned() {
             match cx.query(&name, &program::state()) {
-                Observed::Known(node) => _ = nodes.insert(name, node),
+                // Only the facts of the node show whether it has `openssl`.
+                Observed::Known(node) => match cx.node_facts(&name) {
+                    Observed::Unknown(why) => _ = unknown.insert(name, why),
+                    _ => _ = nodes.insert(name, node),
+                },
                 Observed::Pending(_) => {
                     let why = UnknownReason::Unavailable(format!("openssl is not installed on {name}"));
                     unknown.insert(name, why);

@@ -37,6 +37,7 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
     let unattended = tls.nodes.iter().filter(|(name, node)| node.is_on && program::INSTALLATION.is_off(cx, name));
     status.notices.extend(unattended.map(|(name, _)| format!("{name} does not renew its certificates: run {apply}")));
     let missing = tls.nodes.iter().filter_map(|(name, node)| missing_file(&tls, name, node));
+    let missing = missing.chain(missing_for_databases(cx, &tls));
     degraded.extend(missing.map(|problem| format!("{problem}; run {apply}")));
     let unchecked = tls.unknown.iter().filter(|(node, _)| cx.answers(node));
     degraded.extend(unchecked.map(|(node, why)| format!("the certificates of {node} could not be checked: {why}")));
@@ -68,6 +69,18 @@ fn missing_file(tls: &ClusterTls, name: &NodeName, node: &NodeTls) -> Option<Str
     let trusts_all = !node.needs_repair && tls.signer().is_none_or(|signer| node.authorities.contains_key(&signer));
     let is_complete = trusts_all && node.certificates.contains_key(Purpose::Gluster.word());
     (node.is_on && !is_complete).then(|| format!("GlusterFS on {name} lacks a certificate for new connections"))
+}
+
+/// A running database has its certificate in memory, and would miss it only at its next start.
+fn missing_for_databases(cx: &PlanContext<'_>, tls: &ClusterTls) -> Vec<String> {
+    let mut problems = Vec::new();
+    for purpose in database::purposes(cx.spec).into_iter().filter(|_| database::is_wanted(cx)) {
+        let users = tls.nodes.iter().filter(|(name, _)| database::names(cx.spec, purpose, name).is_some());
+        let (with, without): (Vec<_>, Vec<_>) = users.partition(|(_, it)| it.certificates.contains_key(purpose.word()));
+        let lost = without.into_iter().filter(|_| !with.is_empty());
+        problems.extend(lost.map(|(name, _)| format!("{name} lacks the certificate for {}", purpose.word())));
+    }
+    problems
 }
 
 fn certificates(cx: &PlanContext<'_>, tls: &ClusterTls) -> Vec<CertificateStatus> {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::program;
 use super::state::{VerifyState, comparing_node};
 use crate::desired::sections::verify::VerifySchedule;
-use crate::desired::{Volume, conditions};
+use crate::desired::{Volume, VolumeState, conditions};
 use crate::model::{
     Command, Difference, NodeName, Place, Sentence, Step, Subject, SubjectKind, SubjectState, UnknownReason, Verb,
     VolumeName,
@@ -53,7 +53,10 @@ impl VolumeTimer<'_> {
                 found.add_step(self.schedule(verify));
             }
             (Ok(state), None) if !is_comparing && state.is_stored => {
-                let step = self.step(Verb::Remove, "forget the comparisons", program::remove(self.name));
+                let mut step = self.step(Verb::Remove, "forget the comparisons", program::remove(self.name));
+                // The change of its bricks may be refused.
+                step.requires
+                    .extend((self.volume.state != VolumeState::Absent).then(|| conditions::volume_shaped(self.name)));
                 found.add_step(step.because(Difference::ended("verify", "stored")));
             }
             (Ok(state), None) if state.schedule.is_some() => {

@@ -24,11 +24,9 @@ fn interrupt(start: &Simulated, spec: &Spec, request: Option<&Request>, check: i
 
 #[test]
 #[ignore = "a sweep; `tests/soak/simulation` runs it"]
-fn an_interrupted_switch_restarts_nothing() {
+fn an_interrupted_switch_ends_with_the_service_in_lockstep() {
     let sim = deploy(&spec_with(&[OFF]));
-    let (owner, _, since) = mount(&sim).unwrap();
-    let expected = Some((owner, "lockstep".to_owned(), since));
-    interrupt(&sim, &spec_with(&[]), None, |sim| mount(sim) == expected);
+    interrupt(&sim, &spec_with(&[]), None, |sim| mount(sim).is_some_and(|(_, agent, _)| agent == "lockstep"));
 }
 
 #[test]

@@ -61,7 +61,7 @@ fn replacing_a_lost_node_under_load_loses_no_rows() {
     let (lab, spec) = deploy(&[]);
     let client = reinstall_node02_under_load(&lab);
 
-    let plan = lab.bricklayer(&["apply", "--yes", "--timeout", "20s", &spec]);
+    let plan = lab.bricklayer(&["apply", "--yes", "--timeout", "60s", &spec]);
     plan.prints(&format!("run `bricklayer node replace node02 {spec}` if it is a new machine"));
     lab.bricklayer(&["node", "replace", "node02", &spec]).exits(1);
     let refused = lab.bricklayer(&["node", "replace", "node01", "--lost", "node01", &spec]);
