@@ -1,16 +1,21 @@
-//! The rules of the lockstep protocol, as one pure function: [`decide`] turns the [`Facts`] of a node into its next
-//! [`Decision`]. `src/features/lockstep/README.md` describes the protocol.
+//! The lockstep protocol, without any I/O. `src/features/lockstep/README.md` describes it.
 //!
-//! The simulator and the model check call it. The daemon on the nodes runs `rules.sh`, and the model check proves that
-//! both decide alike in every state that it visits. So change them together.
+//! Its rules are one pure function: [`decide`] turns the [`Facts`] of a node into its next [`Decision`]. The daemon,
+//! the simulator and the model check all call it. A node stores a [`Record`], and publishes a [`Report`].
 
 #![expect(clippy::struct_excessive_bools, reason = "facts and decisions are independent flags")]
 
 mod decision;
 mod facts;
+mod record;
+mod report;
 mod rules;
 mod terms;
+mod words;
 
 pub use decision::{Compares, Decision, Heals, decide};
 pub use facts::{Brick, Checkpoint, Current, Facts, Link, Mode, Names, Peer, Phase, Step};
+pub use record::{Holder, Record, ReplicaId, Run};
+pub use report::Report;
 pub use rules::{Action, RULES, Rule};
+pub use words::{Malformed, OrDash};

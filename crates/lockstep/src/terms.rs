@@ -3,11 +3,15 @@
 use crate::{Brick, Current, Facts, Link, Mode, Peer, Phase, Step};
 
 impl Facts {
-    pub(crate) fn is_member(&self) -> bool {
+    /// Whether the peer's report counts.
+    #[must_use]
+    pub fn is_member(&self) -> bool {
         self.peer == Peer::Member && self.greeted && !self.peer_restored
     }
 
-    pub(crate) fn agree(&self) -> bool {
+    /// Whether both nodes know that they have the same record.
+    #[must_use]
+    pub fn agree(&self) -> bool {
         self.is_member() && self.heard && self.epoch == self.peer_epoch && self.current == self.peer_current
     }
 
