@@ -1,7 +1,48 @@
-//! The program that guards the data on each node.
+//! The program that guards the data on each node. It works while bricklayer is not running. `../README.md` is the map.
 
-fn main() {
-    if std::env::args().nth(1).as_deref() == Some("version") {
-        println!("{}", option_env!("AGENT_VERSION").unwrap_or("unversioned"));
+mod error;
+mod layout;
+mod notes;
+mod resync;
+mod system;
+
+use std::fs::File;
+use std::process::ExitCode;
+
+use rustix::fs::Mode;
+
+use crate::error::{Kind, Result, fail};
+use crate::system::{log, say};
+
+/// bricklayer's build sets it to a checksum of the sources. bricklayer looks for this text in a build that a spec names.
+const VERSION: &str = match option_env!("AGENT_VERSION") {
+    Some(version) => version,
+    None => "unversioned",
+};
+
+fn main() -> ExitCode {
+    rustix::process::umask(Mode::WGRP | Mode::WOTH);
+    let _in_use = hold_version();
+    let arguments: Vec<String> = std::env::args_os().skip(1).map(|it| it.to_string_lossy().into_owned()).collect();
+    let Err(error) = run(&arguments.iter().map(String::as_str).collect::<Vec<_>>()) else { return ExitCode::SUCCESS };
+    if !matches!(error.kind, Kind::Reported(_)) {
+        log!("{error}");
+    }
+    error.exit_status().into()
+}
+
+/// An upgrade does not remove the folder of a version that is in use.
+fn hold_version() -> Option<File> {
+    File::open(std::env::current_exe().ok()?.parent()?).ok().filter(|folder| folder.try_lock_shared().is_ok())
+}
+
+fn run(arguments: &[&str]) -> Result<()> {
+    match arguments {
+        ["resync", rest @ ..] => resync::main(rest),
+        ["version"] => {
+            say!("{VERSION}");
+            Ok(())
+        }
+        _ => fail!("usage: bricklayer-agent lockstep|image|verify|version"),
     }
 }

@@ -93,10 +93,21 @@ impl Brick {
         format!("trusted.afr.{}", self.client.name)
     }
 
-    fn send(&self, op: Op, file: Uuid, arguments: &Encoder, extra: &[(&[u8], Value<'_>)], data: &[u8]) -> Result<Reply> {
+    fn send(
+        &self,
+        op: Op,
+        file: Uuid,
+        arguments: &Encoder,
+        extra: &[(&[u8], Value<'_>)],
+        data: &[u8],
+    ) -> Result<Reply> {
         let mut connection = self.connection.borrow_mut();
         if let Some(connection) = &mut *connection {
-            return connection.call(FILES, op as u32, &[file.as_bytes(), &arguments.0, &encode().dictionary(extra).0, data]);
+            return connection.call(
+                FILES,
+                op as u32,
+                &[file.as_bytes(), &arguments.0, &encode().dictionary(extra).0, data],
+            );
         }
         *connection = Some(Connection::log_in(&self.client)?);
         drop(connection);
@@ -241,7 +252,11 @@ impl Brick {
         let (_, mut reply) = self.send(Op::Rchecksum, file, &arguments, &[], &[])?;
         let is_sha256 = reply.dictionary()?.contains_key(&b"fips-mode-rchecksum"[..]);
         let checksum = reply.skip(8)?.opaque()?;
-        Ok(if is_sha256 { checksum.starts_with(&Sha256::digest(data)) } else { checksum.starts_with(&Md5::digest(data)) })
+        Ok(if is_sha256 {
+            checksum.starts_with(&Sha256::digest(data))
+        } else {
+            checksum.starts_with(&Md5::digest(data))
+        })
     }
 
     /// Like `lseek`, so `ENXIO` means that only a hole is left.

@@ -114,6 +114,10 @@ impl Neg for Counters {
     type Output = Self;
 
     fn neg(self) -> Self {
-        Self { data: self.data.wrapping_neg(), metadata: self.metadata.wrapping_neg(), names: self.names.wrapping_neg() }
+        Self {
+            data: self.data.wrapping_neg(),
+            metadata: self.metadata.wrapping_neg(),
+            names: self.names.wrapping_neg(),
+        }
     }
 }

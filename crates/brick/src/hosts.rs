@@ -17,5 +17,8 @@ pub fn addresses_of(database: &str, host: &str) -> Vec<IpAddr> {
     #[expect(clippy::disallowed_methods, reason = "this crate runs on the nodes")]
     let output = Command::new("timeout").args(["8", "getent", database, host]).stderr(Stdio::null()).output();
     let text = output.ok().and_then(|it| String::from_utf8(it.stdout).ok()).unwrap_or_default();
-    text.lines().filter(|line| line.contains(" STREAM")).filter_map(|line| line.split(' ').next()?.parse().ok()).collect()
+    text.lines()
+        .filter(|line| line.contains(" STREAM"))
+        .filter_map(|line| line.split(' ').next()?.parse().ok())
+        .collect()
 }

@@ -43,7 +43,8 @@ impl<'a, T> Listing<'a, T> {
     }
 
     fn read_page(&mut self, start: u64) -> Result<()> {
-        let mut reply = self.brick.call(self.op, self.directory, &encode().u64(self.descriptor).u64(start).u32(PAGE_BYTES))?;
+        let mut reply =
+            self.brick.call(self.op, self.directory, &encode().u64(self.descriptor).u64(start).u32(PAGE_BYTES))?;
         let (mut page, mut offset) = (Vec::new(), None);
         while reply.u32()? != 0 {
             offset = Some(reply.skip(8)?.u64()?);

@@ -75,7 +75,9 @@ impl Connection {
         let (process, version) = (Uuid::new_v4().to_string(), FILES.0.to_string());
         let mut values = vec![("process-uuid", &*process), ("process-name", "lockstep")];
         values.extend([("fops-version", &*version), ("mgmt-version", "0")]);
-        values.extend(["remote-subvolume", "username", "password"].iter().filter_map(|&it| Some((it, client.option(it)?))));
+        values.extend(
+            ["remote-subvolume", "username", "password"].iter().filter_map(|&it| Some((it, client.option(it)?))),
+        );
         // The handshake has an older encoding of dictionaries.
         let pairs = values.iter().fold(encode().length(values.len()), |pairs, (key, value)| {
             pairs.length(key.len()).length(value.len() + 1).raw(format!("{key}\0{value}\0").as_bytes())
@@ -99,7 +101,8 @@ impl Connection {
         };
         let stream = open().map_err(|error| Error::Link(format!("cannot connect to {address}: {error}")))?;
         // The user is root, without further groups. The last part is the owner of this connection's locks.
-        let owner = encode().u32(NO_ROOT_SQUASH_PID.cast_unsigned()).raw(&[0; 28]).opaque(&Uuid::new_v4().as_bytes()[8..]);
+        let owner =
+            encode().u32(NO_ROOT_SQUASH_PID.cast_unsigned()).raw(&[0; 28]).opaque(&Uuid::new_v4().as_bytes()[8..]);
         let credentials = encode().u32(AUTH_GLUSTERFS_V3).opaque(&owner.0).u64(0).0;
         Ok(Self { stream: Some(BufReader::new(stream)), address, credentials, calls: 0, has_timed_out: false })
     }

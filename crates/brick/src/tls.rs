@@ -6,12 +6,12 @@
 
 use std::collections::BTreeSet;
 use std::error::Error;
+use std::fs;
 use std::io::{self, Write};
 use std::os::fd::AsRawFd;
 use std::path::{Path, PathBuf};
 use std::process::{self, Command};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::fs;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
@@ -36,11 +36,15 @@ pub(crate) fn config(client: &Translator) -> Result<Arc<ClientConfig>, Box<dyn E
         let named = client.option(&format!("transport.socket.ssl-{option}")).map(PathBuf::from);
         named.or(built_in).unwrap_or_else(|| Path::new("/etc/ssl").join(name))
     };
+    #[allow(deprecated, reason = "the other provider needs cmake")]
     let provider = Arc::new(ring::default_provider());
     let chain = CertificateDer::pem_file_iter(path("own-cert", "glusterfs.pem"))?.collect::<Result<_, _>>()?;
-    let key = provider.key_provider.load_private_key(PrivateKeyDer::from_pem_file(path("private-key", "glusterfs.key"))?)?;
-    let verifier =
-        Verifier { authorities: path("ca-list", "glusterfs.ca"), algorithms: provider.signature_verification_algorithms };
+    let key =
+        provider.key_provider.load_private_key(PrivateKeyDer::from_pem_file(path("private-key", "glusterfs.key"))?)?;
+    let verifier = Verifier {
+        authorities: path("ca-list", "glusterfs.ca"),
+        algorithms: provider.signature_verification_algorithms,
+    };
     let mut config = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()?
         .dangerous()

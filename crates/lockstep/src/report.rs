@@ -74,7 +74,8 @@ impl fmt::Display for Report {
 mod tests {
     use super::*;
 
-    const OF_EVERY_RELEASE: &str = "a1.b.5.2,-,4,node02@9f3c,1700000000,full,naming,false,false,true,false,false,false,-";
+    const OF_EVERY_RELEASE: &str =
+        "a1.b.5.2,-,4,node02@9f3c,1700000000,full,naming,false,false,true,false,false,false,-";
 
     #[test]
     fn a_report_of_an_earlier_or_later_release_opens() {

@@ -6,7 +6,7 @@ use std::time::Instant;
 
 const SOURCES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
 const PRELUDE: &str = "set -eo pipefail; for file in host workers; do \
-                       . \"$SOURCES/crates/brick-tests/tests/harness/$file.sh\"; done";
+                       . \"$SOURCES/crates/agent/tests/bricks/harness/$file.sh\"; done";
 /// In seconds. It only ends a hang.
 const TIMEOUT: &str = "240";
 
@@ -43,6 +43,7 @@ impl Pair {
         command.args(["--signal=KILL", TIMEOUT, "nsenter", "--net", "--uts", "--mount"]);
         command.args([format!("--target={host}"), format!("--pid=/proc/{host}/ns/pid_for_children")]);
         command.args(["bash", "-c", &format!("{PRELUDE}\n{script}\nexit")]).env("SOURCES", SOURCES);
+        command.env("AGENT", env!("CARGO_BIN_EXE_bricklayer-agent"));
         let output = command.stdin(Stdio::null()).output().unwrap();
         let code = output.status.code().unwrap_or_else(|| panic!("it hangs: {script}"));
         let errors = String::from_utf8_lossy(&output.stderr);

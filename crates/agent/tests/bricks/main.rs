@@ -1,4 +1,4 @@
-//! Tests the programs that compare and copy replicas against real bricks. `../README.md` describes how.
+//! Tests the programs that compare and copy replicas against real bricks. `README.md` describes how.
 #![allow(clippy::disallowed_methods, clippy::print_stdout, clippy::unwrap_used)] // tests run programs
 
 mod bad_sectors;

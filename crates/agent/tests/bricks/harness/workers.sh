@@ -11,8 +11,7 @@ exec_program() {
 }
 
 exec_tasks() {
-  cd "/run/$1/lockstep-data" || exit
-  BRICK_PIDS=$(brick_pid "$1") exec_program /usr/bin/python3 -S -X utf8 -m bricklayer_node.resync.tasks /run/both.vol "$@"
+  exec_program "$AGENT" resync "/run/$1/lockstep-data" /run/both.vol "$1" "$(brick_pid "$1")" "${@:2}"
 }
 
 # tasks NODE TASK...: as the daemon of lockstep runs them.
@@ -29,7 +28,7 @@ heal() {
 }
 
 # heal_data: the daemon goes on with the healer of GlusterFS, which must not be needed here.
-heal_data() { tasks node01 heal-data,/var/log/glusterfs/healer.log,--version >/dev/null; }
+heal_data() { tasks node01 heal-data,/var/log/glusterfs/healer.log; }
 
 # verify full|quick [ACTION FOLDER ...]: one job of `volume verify`.
 verify() (exec_program unshare --mount /usr/bin/python3 "$SOURCES/node" verify run data "$1" 10000000000 "${@:2}")

@@ -55,7 +55,7 @@ fn a_resync_does_not_copy_a_zeroed_superblock() {
     let good = pair.manifest("node02");
     Resync::new(&pair, Compare::All).mark().heal_before_pause().pause();
     assert_eq!(pair.try_sh("heal_data").0, 1);
-    assert_eq!(pair.report("node01", "problem"), "[Errno 5] this node's disk has damaged a block of the image");
+    assert_eq!(pair.report("node01", "problem"), "this node's disk has damaged a block of the image");
     assert_eq!(pair.manifest("node02"), good);
 }
 
@@ -65,7 +65,7 @@ fn a_lost_shard_comes_back_from_a_stale_brick_only_if_it_has_not_changed() {
     let pair = with_image();
     let lose_shard = |peer: &str| {
         pair.on_brick("node01", &format!("find . -samefile {FIRST_SHARD} | xargs rm"));
-        pair.sh("tasks node01 inspect,thorough; cd /run/node01/lockstep-data/defects; test -e gaps; echo 1 >gaps");
+        pair.sh("tasks node01 inspect; cd /run/node01/lockstep-data/defects; test -e gaps; echo 1 >gaps");
         pair.sh(&format!("tasks node01 repair,{peer},current,start"));
         pair.report("node01", "unrepaired")
     };

@@ -1,0 +1,153 @@
+//! The calls to the kernel for which no crate has a safe function. No other module may use `unsafe`.
+
+#![expect(unsafe_code)]
+
+use std::fs::File;
+use std::io;
+use std::os::fd::AsRawFd;
+use std::os::unix::process::CommandExt;
+use std::process::Command;
+
+use rustix::process::{Signal, set_parent_process_death_signal};
+use rustix::thread::{UnshareFlags, unshare_unsafe};
+
+const LOOP_CLR_FD: u32 = 0x4C01;
+const LOOP_SET_CAPACITY: u32 = 0x4C07;
+const LOOP_CONFIGURE: u32 = 0x4C0A;
+const LOOP_CTL_ADD: u32 = 0x4C80;
+const LOOP_CTL_REMOVE: u32 = 0x4C81;
+const FICLONERANGE: u32 = 0x4020_940D;
+const FS_IOC_FIEMAP: u32 = 0xC020_660B;
+const PR_SET_IO_FLUSHER: i32 = 57;
+
+fn checked(result: i32) -> io::Result<u32> {
+    result.try_into().map_err(|_| io::Error::last_os_error())
+}
+
+/// For the requests of a loop device that take a number.
+fn ioctl_with_number(file: &File, request: u32, number: libc::c_long) -> io::Result<u32> {
+    // SAFETY: no caller has a request that takes the number for an address.
+    checked(unsafe { libc::ioctl(file.as_raw_fd(), request.into(), number) })
+}
+
+/// # Safety
+///
+/// `T` must have the layout that the request reads and writes.
+unsafe fn ioctl_with<T>(file: &File, request: u32, argument: &mut T) -> io::Result<()> {
+    // SAFETY: the reference is valid for the whole call, and the caller vouches for its type.
+    checked(unsafe { libc::ioctl(file.as_raw_fd(), request.into(), std::ptr::from_mut(argument)) }).map(drop)
+}
+
+/// Returns the number of a new loop device. `control` is `/dev/loop-control`.
+pub fn add_loop(control: &File) -> io::Result<u32> {
+    ioctl_with_number(control, LOOP_CTL_ADD, -1)
+}
+
+pub fn remove_loop(control: &File, number: i32) -> io::Result<()> {
+    ioctl_with_number(control, LOOP_CTL_REMOVE, number.into()).map(drop)
+}
+
+pub fn detach_loop(device: &File) -> io::Result<()> {
+    ioctl_with_number(device, LOOP_CLR_FD, 0).map(drop)
+}
+
+pub fn resize_loop(device: &File) -> io::Result<()> {
+    ioctl_with_number(device, LOOP_SET_CAPACITY, 0).map(drop)
+}
+
+/// Attaches `disk` from `offset` on, with direct I/O.
+pub fn attach_loop(device: &File, disk: &File, block_bytes: u32, offset: u64, detaches_itself: bool) -> io::Result<()> {
+    const AUTOCLEAR: u32 = 4;
+    const DIRECT_IO: u32 = 16;
+    /// `struct loop_config`
+    #[repr(C)]
+    #[derive(Default)]
+    struct Config {
+        disk: i32,
+        block_bytes: u32,
+        status: [u64; 3],
+        offset: u64,
+        limit_and_encryption: [u32; 5],
+        flags: u32,
+        names_and_reserve: [u64; 30],
+    }
+    const _: () = assert!(size_of::<Config>() == 304);
+    let flags = if detaches_itself { DIRECT_IO | AUTOCLEAR } else { DIRECT_IO };
+    let mut config = Config { disk: disk.as_raw_fd(), block_bytes, offset, flags, ..Config::default() };
+    // SAFETY: `Config` is what the request reads.
+    unsafe { ioctl_with(device, LOOP_CONFIGURE, &mut config) }
+}
+
+/// Lets the start of `target` share this range of `source` on the disk.
+pub fn share_range(source: &File, offset: u64, length: u64, target: &File) -> io::Result<()> {
+    let mut range = [u64::from(source.as_raw_fd().cast_unsigned()), offset, length, 0];
+    // SAFETY: `struct file_clone_range` consists of these four numbers.
+    unsafe { ioctl_with(target, FICLONERANGE, &mut range) }
+}
+
+/// `struct fiemap_extent`
+#[repr(C)]
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Extent {
+    /// In the file.
+    pub offset: u64,
+    /// On the device.
+    pub place: u64,
+    pub length: u64,
+    reserved: [u64; 2],
+    pub flags: u32,
+    more_reserved: [u32; 3],
+}
+
+/// The next extents of a file from `start` on. Empty after the last one.
+pub fn next_extents(file: &File, start: u64) -> io::Result<Vec<Extent>> {
+    const MOST: u32 = 32;
+    /// `struct fiemap`
+    #[repr(C)]
+    #[derive(Default)]
+    struct Map {
+        start: u64,
+        length: u64,
+        flags: u32,
+        mapped: u32,
+        room: u32,
+        reserved: u32,
+        extents: [Extent; MOST as usize],
+    }
+    let mut map = Map { start, length: i64::MAX as u64 - start, room: MOST, ..Map::default() };
+    // SAFETY: `Map` is what the request reads, and it has room for as many extents as it says.
+    unsafe { ioctl_with(file, FS_IOC_FIEMAP, &mut map) }?;
+    Ok(map.extents[..map.mapped as usize].to_vec())
+}
+
+/// Gives the calling thread, and what it starts from now on, mounts of their own. `/proc/self` shows those of the
+/// main thread, so only that should call this.
+pub fn unshare_mounts() -> io::Result<()> {
+    // SAFETY: only unsharing the table of descriptors could invalidate one.
+    Ok(unsafe { unshare_unsafe(UnshareFlags::NEWNS) }?)
+}
+
+/// Tells the kernel that it needs this thread and its children to free memory.
+pub fn become_io_flusher() -> io::Result<()> {
+    let (on, unused): (libc::c_ulong, libc::c_ulong) = (1, 0);
+    // SAFETY: this option takes only numbers.
+    checked(unsafe { libc::prctl(PR_SET_IO_FLUSHER, on, unused, unused, unused) }).map(drop)
+}
+
+/// Ends this process after some time, also if it has become another program by then.
+pub fn end_after(seconds: u32) {
+    // SAFETY: it takes only a number.
+    unsafe { libc::alarm(seconds) };
+}
+
+/// Has the kernel kill the program when the thread ends that has started it.
+pub fn bind_to_parent(command: &mut Command) -> &mut Command {
+    // SAFETY: the closure makes one system call, and allocates nothing.
+    unsafe { command.pre_exec(|| Ok(set_parent_process_death_signal(Some(Signal::KILL))?)) }
+}
+
+/// Lets the program begin in the control group whose `cgroup.procs` is open as `members`.
+pub fn start_in_group(command: &mut Command, members: File) -> &mut Command {
+    // SAFETY: the closure makes one system call, and allocates nothing.
+    unsafe { command.pre_exec(move || Ok(rustix::io::write(&members, b"0").map(drop)?)) }
+}
