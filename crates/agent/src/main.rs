@@ -1,5 +1,6 @@
 //! The program that guards the data on each node. It works while bricklayer is not running. `../README.md` is the map.
 
+mod daemon;
 mod error;
 mod layout;
 mod notes;
@@ -38,6 +39,7 @@ fn hold_version() -> Option<File> {
 
 fn run(arguments: &[&str]) -> Result<()> {
     match arguments {
+        ["lockstep", rest @ ..] => daemon::main(rest),
         ["resync", rest @ ..] => resync::main(rest),
         ["version"] => {
             say!("{VERSION}");

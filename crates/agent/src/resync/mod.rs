@@ -32,7 +32,7 @@ pub use self::comparison::Scope;
 pub use self::repair::{OtherReplica, Sides};
 pub use self::replica::Replica;
 pub use self::task::Task;
-use crate::error::{DAMAGE, Kind, Result, fail};
+use crate::error::{DAMAGE, Error, Kind, Result, fail};
 use crate::layout::read_graph_at;
 use crate::notes::{Defect, Note, Notes};
 use crate::system::processes::Process;
@@ -52,15 +52,20 @@ pub fn main(arguments: &[&str]) -> Result<()> {
         let replicas = Replica::all(&read_graph_at(Path::new(volfile))?, host, &notes, &Process::listed(bricks))?;
         tasks.iter().try_for_each(|task| task.run(&replicas, &notes))
     };
-    run().map_err(|error| {
-        if matches!(error.kind, Kind::Local(_)) && error.is(DAMAGE) {
-            _ = notes.defects().add(Defect::Other);
-        }
-        notes.report_problem(&error);
-        // The daemon starts the task again at once.
-        pause_after_failure(&notes, seconds(1));
-        Kind::Reported(1).because(error)
-    })
+    run().inspect_err(|error| report_failure(&notes, error)).map_err(|error| Kind::Reported(1).because(error))
+}
+
+pub fn report_damage(notes: &Notes, error: &Error) {
+    if matches!(error.kind, Kind::Local(_)) && error.is(DAMAGE) {
+        _ = notes.defects().add(Defect::Other);
+    }
+}
+
+/// It also waits, because the daemon starts the work again at once.
+pub fn report_failure(notes: &Notes, error: &Error) {
+    report_damage(notes, error);
+    notes.report_problem(error);
+    pause_after_failure(notes, seconds(1));
 }
 
 /// While a block waits for the user, each attempt only reads the bad sector again.

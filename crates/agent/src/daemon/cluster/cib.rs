@@ -1,0 +1,82 @@
+//! What the daemon reads in the CIB.
+
+use lockstep::Report;
+use roxmltree::{Document, Node};
+
+use crate::daemon::setup::Setup;
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Membership {
+    #[default]
+    Unknown,
+    Member,
+    /// It is a member that shuts down.
+    Leaving,
+    /// Pacemaker takes it for fenced or shut down.
+    Down,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct View {
+    pub peer: Membership,
+    pub peer_report: Option<Report>,
+    /// This node's attributes, as Pacemaker has them.
+    pub report: Option<String>,
+    pub gate: Option<String>,
+    /// Whether a start of any resource has failed on this node.
+    pub has_failed_start: bool,
+    pub dc: Option<String>,
+}
+
+fn membership(state: Node<'_, '_>) -> Membership {
+    let runs = !matches!(state.attribute("crmd"), None | Some("" | "offline" | "0"));
+    match (runs, state.attribute("join"), state.attribute("expected")) {
+        (true, Some("member"), Some("member")) => Membership::Member,
+        (true, Some("member"), _) => Membership::Leaving,
+        (false, _, Some("down")) => Membership::Down,
+        _ => Membership::Unknown,
+    }
+}
+
+fn pairs<'a>(state: Option<Node<'a, '_>>) -> impl Iterator<Item = (&'a str, &'a str)> {
+    let all = state.into_iter().flat_map(|it| it.descendants()).filter(|it| it.has_tag_name("nvpair"));
+    all.filter_map(|it| it.attribute("name").zip(it.attribute("value")))
+}
+
+impl View {
+    pub fn parse(text: &str, setup: &Setup) -> Option<Self> {
+        let document = Document::parse(text).ok()?;
+        let status = document.root_element().children().find(|it| it.has_tag_name("status"))?;
+        let state_with = |key, value| status.children().find(|it| it.has_tag_name("node_state") && it.attribute(key) == Some(value));
+        let (own, peer) = (state_with("uname", &setup.node), state_with("uname", &setup.peer));
+        let value = |state, kind: &str| pairs(state).find(|it| it.0 == format!("{kind}-{}", setup.volume)).map(|it| it.1.to_owned());
+        let dc = document.root_element().attribute("dc-uuid").and_then(|id| state_with("id", id)?.attribute("uname"));
+        Some(Self {
+            peer: peer.map(membership).unwrap_or_default(),
+            peer_report: value(peer, "lockstep").and_then(|it| it.parse().ok()),
+            report: value(own, "lockstep"),
+            gate: value(own, "healgate"),
+            has_failed_start: pairs(own).any(|(name, _)| name.starts_with("fail-count-") && name.ends_with("#start_0")),
+            dc: dc.map(str::to_owned),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lost_node_is_down_only_after_its_fencing() {
+        let setup = Setup { node: "node02".to_owned(), peer: "node01".to_owned(), ..Setup::default() };
+        for (recording, membership) in [
+            (include_str!("../../../../../tests/samples/76-service-started/cibadmin-Q.txt"), Membership::Member),
+            (include_str!("../../../../../tests/samples/85-node-lost/node02.cibadmin-Q.txt"), Membership::Unknown),
+            (include_str!("../../../../../tests/samples/86-fenced/node02.cibadmin-Q.txt"), Membership::Down),
+        ] {
+            let text = &recording[recording.find("<cib ").unwrap()..recording.find("</cib>").unwrap() + "</cib>".len()];
+            let view = View::parse(text, &setup).unwrap();
+            assert_eq!((view.peer, view.dc.is_some(), view.peer_report), (membership, true, None));
+        }
+    }
+}

@@ -1,0 +1,75 @@
+//! The regular work on a brick that no decision waits for.
+
+use std::path::{Path, PathBuf};
+
+use rustix::fs::{FallocateFlags, OFlags, fallocate, statvfs};
+use serde::{Deserialize, Serialize};
+
+use super::logs;
+use crate::error::Result;
+use crate::layout::{blanks, read_graph};
+use crate::notes::{Note, Notes};
+use crate::resync::{self, Replica, gaps, marks};
+use crate::system::files;
+
+pub const BALLAST: &str = ".glusterfs/bricklayer-ballast";
+
+#[derive(Serialize, Deserialize)]
+pub struct Chores {
+    pub host: String,
+    pub finds_leftovers: bool,
+    pub reserves_logs: bool,
+    pub checks_key_blocks: bool,
+}
+
+impl Chores {
+    pub fn run(&self, volume: &str, bricks: &[PathBuf], notes: &Notes) {
+        for root in bricks {
+            _ = keep_ballast(root);
+            if self.reserves_logs {
+                _ = reserve_log(root);
+            }
+            if self.checks_key_blocks {
+                _ = gaps::check_key_blocks(root, notes);
+            }
+        }
+        if self.finds_leftovers
+            && let Err(error) = self.find_leftovers(volume, notes)
+        {
+            resync::report_damage(notes, &error);
+        }
+    }
+
+    fn find_leftovers(&self, volume: &str, notes: &Notes) -> Result<()> {
+        for replica in Replica::all(&read_graph(volume)?, &self.host, notes, &[])? {
+            if marks::has_leftovers(&replica)? {
+                notes.set(Note::Suspect)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Keeps a little space on the brick for the day it fills up.
+///
+/// A brick refuses writes below 1 % of free space, but checks that only every 5 s. If a program takes the last block
+/// meanwhile, the brick cannot store a mark, and even deleting a file fails. The file is smaller than that 1 %, so no
+/// program gets its space. It shrinks by halves, because the brick may not have noticed yet.
+fn keep_ballast(root: &Path) -> Result<()> {
+    let (path, space) = (root.join(BALLAST), statvfs(root.join(".glusterfs"))?);
+    let (free, total) = (space.f_bavail * space.f_frsize, space.f_blocks * space.f_frsize);
+    let (size, wanted) = (path.metadata().map_or(0, |it| it.len()), (total / 200).min(64 << 20));
+    if free < 1 << 20 && size > 0 {
+        files::open(&path, OFlags::WRONLY)?.set_len(size / 2)?;
+    } else if free > total / 20 && size < wanted {
+        blanks::reserve(&files::open(&path, OFlags::WRONLY | OFlags::CREATE)?, 0, wanted)?;
+    }
+    Ok(())
+}
+
+/// A brick must be able to log an error on a full system disk too.
+fn reserve_log(root: &Path) -> Result<()> {
+    let name = format!("{}.log", root.display()).trim_start_matches('/').replace('/', "-");
+    let log = files::open(Path::new(logs::FOLDER).join(name), OFlags::WRONLY)?;
+    Ok(fallocate(&log, FallocateFlags::KEEP_SIZE, log.metadata()?.len(), 4 << 20)?)
+}
