@@ -1,6 +1,8 @@
 //! The program that guards the data on each node. It works while bricklayer is not running. `../README.md` is the map.
 
+mod daemon;
 mod error;
+mod image;
 mod layout;
 mod notes;
 mod resync;
@@ -38,6 +40,7 @@ fn hold_version() -> Option<File> {
 
 fn run(arguments: &[&str]) -> Result<()> {
     match arguments {
+        ["image", rest @ ..] => image::main(rest),
         ["resync", rest @ ..] => resync::main(rest),
         ["version"] => {
             say!("{VERSION}");

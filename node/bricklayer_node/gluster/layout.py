@@ -1,4 +1,4 @@
-"""Where a brick keeps its handles and its image. `src/features/images/program/README.md` describes the image."""
+"""Where a brick keeps its handles and its image. `crates/agent/src/image/README.md` describes the image."""
 
 from __future__ import annotations
 

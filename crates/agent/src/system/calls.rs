@@ -134,6 +134,21 @@ pub fn become_io_flusher() -> io::Result<()> {
     checked(unsafe { libc::prctl(PR_SET_IO_FLUSHER, on, unused, unused, unused) }).map(drop)
 }
 
+/// Like [`become_io_flusher`] and `protect_from_oom_killer`, but only for the program. A container may allow neither.
+pub fn start_protected(command: &mut Command) -> &mut Command {
+    use rustix::fs::{Mode, OFlags, open};
+
+    let protect = || {
+        _ = become_io_flusher();
+        if let Ok(score) = open(c"/proc/self/oom_score_adj", OFlags::WRONLY | OFlags::CLOEXEC, Mode::empty()) {
+            _ = rustix::io::write(score, b"-900");
+        }
+        Ok(())
+    };
+    // SAFETY: the closure makes only system calls, and allocates nothing.
+    unsafe { command.pre_exec(protect) }
+}
+
 /// Ends this process after some time, also if it has become another program by then.
 pub fn end_after(seconds: u32) {
     // SAFETY: it takes only a number.

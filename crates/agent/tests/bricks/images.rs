@@ -2,10 +2,10 @@
 
 use crate::harness::{Compare, Pair, Resync, for_each_seed, random_changes};
 
-const SIZE: u32 = 320 << 20;
+pub const SIZE: u32 = 320 << 20;
 const FIRST_SHARD: &str = "$(echo .shard/*.1)";
 
-fn with_image() -> Pair {
+pub fn with_image() -> Pair {
     let pair = Pair::start();
     pair.sh(&format!("image job data create live {SIZE}"));
     pair
@@ -13,7 +13,7 @@ fn with_image() -> Pair {
 
 /// Runs a script in the file system of the image.
 #[track_caller]
-fn in_image(pair: &Pair, script: &str) -> String {
+pub fn in_image(pair: &Pair, script: &str) -> String {
     pair.sh(&format!("cat >/run/script <<'END'\ncd $BRICKLAYER_IMAGE; {script}\nEND\nimage run data bash /run/script"))
 }
 

@@ -3,6 +3,7 @@
 
 mod bad_sectors;
 mod harness;
+mod image_commands;
 mod images;
 mod resync;
 mod verify;

@@ -10,7 +10,9 @@ await() { until "$@"; do sleep 0.02; done; }
 # start plain|faulty: only faulty disks can get bad sectors, which makes them slower.
 start() {
   local folder node
-  for folder in /run /srv /mnt /var/lib /var/log; do mount -t tmpfs tmpfs "$folder"; done
+  # The device of an image has the same name in all tests.
+  mkdir -p /dev/bricklayer
+  for folder in /run /srv /mnt /var/lib /var/log /dev/bricklayer; do mount -t tmpfs tmpfs "$folder"; done
   mkdir -p /run/etc/{upper,work} /run/gluster /var/lib/glusterd /var/log/glusterfs
   mount -t overlay -o lowerdir=/etc,upperdir=/run/etc/upper,workdir=/run/etc/work etc /etc
   start_network

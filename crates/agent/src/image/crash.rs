@@ -1,0 +1,105 @@
+//! Makes an image safe to use after a crash or an I/O error.
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::os::unix::fs::FileExt;
+
+use brick::{Brick, GONE, ROOT};
+use rustix::io::Errno;
+use uuid::Uuid;
+
+use super::claim::query_all_nodes;
+use super::client::{brick_clients, connected_bricks};
+use super::places::Places;
+use crate::error::{Outcome, Result, fail};
+use crate::layout::header::Claim;
+use crate::layout::{SHARD_BYTES, SHARDS};
+use crate::system::commands::{Run, command};
+use crate::system::files::{self, Pages};
+
+/// The size of an image is a multiple of this.
+const SETTLED_BYTES: u64 = 1 << 20;
+
+/// The number and the id of each.
+fn dirty_shards(brick: &Brick) -> Result<Vec<(u64, Uuid)>> {
+    let Ok(index) = Uuid::from_slice(&brick.virtual_attribute(ROOT, "glusterfs.xattrop_dirty_gfid")?) else {
+        fail!("brick {} has no index of dirty files", brick.client().path());
+    };
+    let names = brick.names(brick.get_id(index)?.id)?.collect::<brick::Result<Vec<_>>>()?;
+    let mut shards = Vec::new();
+    for name in names.iter().filter(|it| !it.text.starts_with(b"dirty-")) {
+        let Ok(id) = Uuid::try_parse_ascii(&name.text) else {
+            fail!("the index of dirty files has the unknown entry {}", name.text.escape_ascii());
+        };
+        shards.extend(shard_number(brick, id).unless(GONE)?.flatten().map(|number| (number, id)));
+    }
+    Ok(shards)
+}
+
+/// `None` if the file is no shard.
+fn shard_number(brick: &Brick, file: Uuid) -> Result<Option<u64>> {
+    if brick.get_id(file)?.is_directory() {
+        return Ok(None);
+    }
+    let path = String::from_utf8_lossy(&brick.virtual_attribute(file, "glusterfs.gfidtopath")?).into_owned();
+    let Some(name) = path.trim_end_matches('\0').strip_prefix(&format!("/{SHARDS}/")) else { return Ok(None) };
+    let Some(number) = name.rsplit('.').next().and_then(|it| it.parse().ok()) else {
+        fail!("the shard {name} has no number");
+    };
+    Ok(Some(number))
+}
+
+fn written_pieces(bricks: &[Brick], shard: Uuid) -> Result<Vec<u64>> {
+    let (mut pieces, mut offset) = (Vec::new(), 0);
+    while offset < SHARD_BYTES {
+        let data = bricks.iter().try_fold(u64::MAX, |least, it| it.next_data(shard, offset).map(|it| it.min(least)))?;
+        if data >= SHARD_BYTES {
+            break;
+        }
+        let piece = data - data % SETTLED_BYTES;
+        pieces.push(piece);
+        offset = piece + SETTLED_BYTES;
+    }
+    Ok(pieces)
+}
+
+/// Writes the data of each shard again that the last holder was changing.
+///
+/// Its last writes can be on only some bricks. A later heal may choose either version, also after the file system has
+/// replayed its log from the other one. One of two replicas needs nothing, because lockstep copies only from it.
+pub fn settle_replicas(places: &Places, disk: &File) -> Result<()> {
+    let connected = connected_bricks(places)?;
+    if (brick_clients(places)?.len(), connected.len()) == (2, 1) {
+        return Ok(());
+    }
+    let mut shards = BTreeSet::new();
+    for brick in &connected {
+        shards.extend(dirty_shards(brick)?);
+    }
+    // Direct I/O needs aligned memory.
+    let mut pages = Pages::new(files::length(SETTLED_BYTES));
+    let data = pages.bytes();
+    for (number, shard) in shards {
+        for offset in written_pieces(&connected, shard)?.into_iter().map(|it| number * SHARD_BYTES + it) {
+            // A growth that was interrupted can leave shards beyond the end.
+            if disk.read_at(data, offset)? == data.len() && disk.write_at(data, offset)? != data.len() {
+                return Err(Errno::IO.into());
+            }
+        }
+    }
+    Ok(disk.sync_all()?)
+}
+
+fn failure_attribute(places: &Places) -> [String; 2] {
+    ["--name".to_owned(), format!("bricklayer-image-{}", places.volume)]
+}
+
+/// After an I/O error, the header may not be writable. Pacemaker then carries the request for a check.
+pub fn announce_failure(places: &Places, token: &str) {
+    _ = command!("attrd_updater").args(failure_attribute(places)).args(["--private", "--update", token]).run();
+}
+
+pub fn has_announced_failure(places: &Places, claim: &Claim) -> Result<bool> {
+    let query = query_all_nodes(&failure_attribute(places)).finish(None)?;
+    Ok(query.status.success() && query.stdout.contains(&format!(r#"value="{}""#, claim.token)))
+}
