@@ -2,6 +2,7 @@
 
 mod daemon;
 mod error;
+mod image;
 mod layout;
 mod notes;
 mod resync;
@@ -40,6 +41,7 @@ fn hold_version() -> Option<File> {
 fn run(arguments: &[&str]) -> Result<()> {
     match arguments {
         ["lockstep", rest @ ..] => daemon::main(rest),
+        ["image", rest @ ..] => image::main(rest),
         ["resync", rest @ ..] => resync::main(rest),
         ["version"] => {
             say!("{VERSION}");

@@ -41,7 +41,7 @@ pub fn resource_agent(action: &str) -> Result<()> {
     let mount = VolumeMount { volume, directory: mounts::resolve(Path::new(&parameter("directory"))), options: parameter("options") };
     match action {
         "meta-data" => {
-            say!("{}", include_str!("metadata.xml").trim_end());
+            say!("{}", include_str!("meta-data.xml").trim_end());
             Ok(())
         }
         "start" => mount.start(),

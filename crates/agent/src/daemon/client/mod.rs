@@ -107,7 +107,7 @@ impl Client {
 
     fn volfile(&self, state: &State) -> Result<String> {
         let graph = with_count(&self.graph, state);
-        let has_image = image::volume_mount_point(&self.volume).as_os_str() == &*self.notes.read(Note::MountPoint);
+        let has_image = image::places::Places::of_service(&self.volume).sharded().as_os_str() == &*self.notes.read(Note::MountPoint);
         Ok(if has_image { image::graph::graph_of(&graph)? } else { graph }.to_string())
     }
 
