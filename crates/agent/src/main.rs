@@ -1,10 +1,12 @@
 //! The program that guards the data on each node. It works while bricklayer is not running. `../README.md` is the map.
 
 mod error;
+mod image;
 mod layout;
 mod notes;
 mod resync;
 mod system;
+mod verify;
 
 use std::fs::File;
 use std::process::ExitCode;
@@ -39,6 +41,7 @@ fn hold_version() -> Option<File> {
 fn run(arguments: &[&str]) -> Result<()> {
     match arguments {
         ["resync", rest @ ..] => resync::main(rest),
+        ["verify", rest @ ..] => verify::main(rest),
         ["version"] => {
             say!("{VERSION}");
             Ok(())

@@ -329,8 +329,14 @@ impl Brick {
 
     /// Adds to a mark atomically, if the file still exists. The brick then lists the file in its index, or ends that.
     pub fn add_to_mark(&self, file: Uuid, key: &str, counters: Counters) -> Result<()> {
-        let arguments = encode().u32(0).dictionary(&[(key.as_bytes(), Value::Bytes(&counters.encode()))]);
-        unless(GONE, self.change(Op::Xattrop, file, &arguments)).map(drop)
+        self.add_to_marks(file, &[(key, counters)])
+    }
+
+    /// Like [`Self::add_to_mark`]. The index lists the file only after it has all of these marks.
+    pub fn add_to_marks(&self, file: Uuid, marks: &[(&str, Counters)]) -> Result<()> {
+        let values: Vec<_> = marks.iter().map(|(key, counters)| (key.as_bytes(), counters.encode())).collect();
+        let pairs: Vec<_> = values.iter().map(|(key, value)| (*key, Value::Bytes(value))).collect();
+        unless(GONE, self.change(Op::Xattrop, file, &encode().u32(0).dictionary(&pairs))).map(drop)
     }
 
     /// Whether its index lists a file that another replica may have missed a change of.

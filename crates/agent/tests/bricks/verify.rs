@@ -49,6 +49,39 @@ fn each_kind_of_difference_is_found_and_only_a_full_comparison_reads_contents() 
 
 #[test]
 #[ignore = "needs root and GlusterFS, see README.md"]
+fn acls_link_targets_and_sparse_files_are_compared_saved_and_repaired() {
+    let pair = Pair::start();
+    pair.write(
+        "mkdir folder; echo good >acl; ln -s good link; truncate -s 1G sparse; head -c 60K <(yes) >small
+        echo good | dd of=sparse bs=1M seek=300 conv=notrunc status=none; setfattr -n user.empty small",
+    );
+    pair.sh(
+        "cd /srv; for brick in node0[12]/brick; do setfacl -m u:7:r $brick/acl; setfacl -dm u:7:r $brick/folder; done",
+    );
+    assert_eq!(differences(&pair, "full"), [""; 0]);
+    let result: Value = serde_json::from_str(&pair.sh("cat /var/lib/bricklayer/verify/data/result")).unwrap();
+    assert_eq!(result["bytes"], (1 << 20) + (60 << 10) + 5);
+
+    // The link gets another target under the same id, and the new data is in a hole of the other replica.
+    pair.on_brick(
+        "node02",
+        r#"setfacl -m u:8:r acl; setfacl -dm u:8:r folder; setfattr -x user.empty small
+        echo evil | dd of=sparse bs=1M seek=700 conv=notrunc status=none
+        id=$(getfattr -h -e hex -n trusted.gfid link | sed -n 's/.*=//p'); handle=$(find .glusterfs -samefile link)
+        rm link "$handle"; ln -s evil link; setfattr -h -n trusted.gfid -v "$id" link; ln -P link "$handle""#,
+    );
+    let expected = ["/acl attributes", "/folder attributes", "/link target", "/small attributes", "/sparse contents"];
+    assert_eq!(differences(&pair, "full"), expected);
+
+    repair_with_resync(&pair, "overwrite /run/saved node01");
+    assert_eq!(differences(&pair, "full"), [""; 0]);
+    let saved = "cd /run/saved/*/set1/node02; readlink link; getfacl -cn acl folder | grep :8:; stat -c %s sparse
+        test $(du -m sparse | cut -f 1) -lt 9; stat -c %a ../..";
+    assert_eq!(pair.sh(saved), "evil\nuser:8:r--\ndefault:user:8:r--\n1073741824\n700");
+}
+
+#[test]
+#[ignore = "needs root and GlusterFS, see README.md"]
 fn the_changes_of_a_client_are_no_differences() {
     for_each_seed(|rng| {
         let pair = Pair::start();
@@ -95,6 +128,6 @@ fn a_node_that_cannot_read_a_file_never_becomes_its_source() {
     pair.write("head -c 1M <(yes good) >file");
     pair.sh("spoil node02 unreadable file 4096");
     pair.sh("verify full overwrite /run/saved node02");
-    assert!(pair.sh(&format!("cat {JOB}")).contains(r#""skipped": {"path": "/file", "readers": ["node01"]}"#));
+    assert!(pair.sh(&format!("cat {JOB}")).contains(r#""skipped":{"path":"/file","readers":["node01"]}"#));
     assert_eq!(pair.sh("marks node01; marks node02; uniq /srv/node01/brick/file | head -n 1"), "good");
 }

@@ -31,6 +31,6 @@ heal() {
 heal_data() { tasks node01 heal-data,/var/log/glusterfs/healer.log; }
 
 # verify full|quick [ACTION FOLDER ...]: one job of `volume verify`.
-verify() (exec_program unshare --mount /usr/bin/python3 "$SOURCES/node" verify run data "$1" 10000000000 "${@:2}")
+verify() (exec_program "$AGENT" verify run data "$1" 10000000000 "${@:2}")
 
 image() (exec_program /usr/bin/python3 "$SOURCES/node" image "$@")

@@ -1,0 +1,3 @@
+//! A stand-in until the port of `image` is merged.
+
+pub mod extents;

@@ -1,1 +1,0 @@
-"""Compares and repairs the replicas of a volume (docs/verify.md)."""
