@@ -53,7 +53,7 @@ fn replicas_in_lockstep_are_compared_and_repaired_beside_a_database() {
     assert_eq!(lab.sh(active, "cat /glvol00/brick/s/rot").trim(), "good");
     assert_eq!(cluster.assert_intact(client), 1, "the client had to connect again");
 
-    // The mount namespace of a job must not keep the service's mount alive.
+    // A job must not keep the service's mount alive.
     let (active, _) = cluster.active_and_standby();
     lab.sh(active, "/usr/local/lib/bricklayer/verify start data00 full 100000");
     lab.bricklayer(&["service", "relocate", SERVICE, spec]).exits(0);

@@ -9,6 +9,8 @@ use crate::harness::{Compare, Pair, Resync, for_each_seed, random_changes};
 const FILES: &str = "mkdir lost; ln -s rot link; echo good | tee rot owner mode size key linked lost/file";
 const DAMAGE: &str = "echo evil 1<>rot; chown 7 owner; chmod 600 mode; echo more >>size; setfattr -n user.a -v b key
     rm -r lost; ln linked extra";
+/// The end of an ACL, as the kernel encodes it.
+const MASK_AND_OTHERS: &str = "10000400ffffffff20000400ffffffff";
 const JOB: &str = "/run/bricklayer/verify-data/job";
 
 /// Compares the bricks, and returns the path and the kind of each difference.
@@ -55,17 +57,24 @@ fn acls_link_targets_and_sparse_files_are_compared_saved_and_repaired() {
         "mkdir folder; echo good >acl; ln -s good link; truncate -s 1G sparse; head -c 60K <(yes) >small
         echo good | dd of=sparse bs=1M seek=300 conv=notrunc status=none; setfattr -n user.empty small",
     );
-    pair.sh(
-        "cd /srv; for brick in node0[12]/brick; do setfacl -m u:7:r $brick/acl; setfacl -dm u:7:r $brick/folder; done",
-    );
+    let acl = |user: u8| format!("0x0200000001000600ffffffff02000400{user:02x}00000004000400ffffffff{MASK_AND_OTHERS}");
+    let allow = |user| {
+        let acl = acl(user);
+        format!(
+            "setfattr -n system.posix_acl_access -v {acl} acl; setfattr -n system.posix_acl_default -v {acl} folder"
+        )
+    };
+    pair.on_brick("node01", &allow(7));
+    pair.on_brick("node02", &allow(7));
     assert_eq!(differences(&pair, "full"), [""; 0]);
     let result: Value = serde_json::from_str(&pair.sh("cat /var/lib/bricklayer/verify/data/result")).unwrap();
     assert_eq!(result["bytes"], (1 << 20) + (60 << 10) + 5);
 
+    pair.on_brick("node02", &allow(8));
     // The link gets another target under the same id, and the new data is in a hole of the other replica.
     pair.on_brick(
         "node02",
-        r#"setfacl -m u:8:r acl; setfacl -dm u:8:r folder; setfattr -x user.empty small
+        r#"setfattr -x user.empty small
         echo evil | dd of=sparse bs=1M seek=700 conv=notrunc status=none
         id=$(getfattr -h -e hex -n trusted.gfid link | sed -n 's/.*=//p'); handle=$(find .glusterfs -samefile link)
         rm link "$handle"; ln -s evil link; setfattr -h -n trusted.gfid -v "$id" link; ln -P link "$handle""#,
@@ -75,9 +84,9 @@ fn acls_link_targets_and_sparse_files_are_compared_saved_and_repaired() {
 
     repair_with_resync(&pair, "overwrite /run/saved node01");
     assert_eq!(differences(&pair, "full"), [""; 0]);
-    let saved = "cd /run/saved/*/set1/node02; readlink link; getfacl -cn acl folder | grep :8:; stat -c %s sparse
-        test $(du -m sparse | cut -f 1) -lt 9; stat -c %a ../..";
-    assert_eq!(pair.sh(saved), "evil\nuser:8:r--\ndefault:user:8:r--\n1073741824\n700");
+    let saved = "cd /run/saved/*/set1/node02; readlink link; getfattr -de hex -m posix_acl acl folder | grep -o '0x.*'
+        stat -c %s sparse; test $(du -m sparse | cut -f 1) -lt 9; stat -c %a ../..";
+    assert_eq!(pair.sh(saved), format!("evil\n{0}\n{0}\n1073741824\n700", acl(8)));
 }
 
 #[test]
