@@ -7,6 +7,7 @@ mod layout;
 mod notes;
 mod resync;
 mod system;
+mod verify;
 
 use std::fs::File;
 use std::process::ExitCode;
@@ -43,6 +44,7 @@ fn run(arguments: &[&str]) -> Result<()> {
         ["lockstep", rest @ ..] => daemon::main(rest),
         ["image", rest @ ..] => image::main(rest),
         ["resync", rest @ ..] => resync::main(rest),
+        ["verify", rest @ ..] => verify::main(rest),
         ["version"] => {
             say!("{VERSION}");
             Ok(())
