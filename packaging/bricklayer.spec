@@ -39,6 +39,7 @@ fi
 %files
 %dir /etc/bricklayer
 /usr/bin/bricklayer
+/usr/lib/bricklayer
 /usr/lib/systemd/system/*
 /usr/share/bash-completion/completions/*
 /usr/share/doc/bricklayer

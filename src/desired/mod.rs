@@ -31,6 +31,7 @@ pub mod timing;
 pub(crate) mod volume_shape;
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -106,6 +107,11 @@ pub struct Spec {
     /// them, and needs `--allow overwrite`. The nodes store the spec with its secrets in either case.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub controls: Option<ControlsSpec>,
+    /// Builds of the agent for nodes with another processor than this computer, relative to the spec:
+    /// `[./bricklayer-agent-arm64]`. Each package of this version of bricklayer has one, as
+    /// `/usr/lib/bricklayer/bricklayer-agent`. A file is needed only while a node lacks the agent.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub agents: Vec<PathBuf>,
     /// The nodes of the cluster, by name.
     #[schemars(with = "BTreeMap<NodeName, OrAbsent<Node>>")]
     pub nodes: BTreeMap<NodeName, Node>,
@@ -191,6 +197,7 @@ impl Spec {
             tls: None,
             tls_stays: false,
             controls: None,
+            agents: Vec::new(),
             nodes: BTreeMap::new(),
             pool_options: BTreeMap::new(),
             volumes: BTreeMap::new(),
@@ -225,6 +232,7 @@ impl Spec {
             tls: reader.optional("tls"),
             tls_stays: false,
             controls: reader.optional("controls"),
+            agents: reader.optional("agents").unwrap_or_default(),
             nodes: reader.objects("nodes", Some(Node::default)),
             pool_options: reader.optional("poolOptions").unwrap_or_default(),
             volumes: reader.objects("volumes", Some(Volume::default)),

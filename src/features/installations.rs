@@ -11,16 +11,18 @@ use super::{
 };
 use crate::drill;
 use crate::tools::corosync::join_unit;
+use crate::tools::node::host;
 use crate::tools::node::installation::{Installation, owned};
-use crate::tools::node::{host, runtime};
+use crate::tools::node::runtime::Runtime;
 use crate::tools::{guard, heal_gate};
 
 const SHARED: Installation = Installation {
-    purpose: "these folders, with the Python package that the programs share; the lease; the last update with its log",
+    purpose: "these folders, with the agent and the Python package that the programs share; the lease; the last update with its log",
     state: &[
         "/usr/lib/ocf/resource.d/bricklayer",
         "/usr/local/lib/bricklayer",
-        runtime::FOLDER,
+        Runtime::Agent.folder(),
+        Runtime::Python.folder(),
         "/var/lib/bricklayer/update",
         "/run/bricklayer/*",
         "/run/bricklayer-fence-checks",

@@ -144,6 +144,12 @@ pub enum Stdin {
         #[serde(skip)]
         path: PathBuf,
     },
+    /// A build of the agent: a line with its checksum, and then the program, encoded as base64.
+    Agent {
+        /// `None` for the embedded one.
+        #[serde(skip)]
+        path: Option<PathBuf>,
+    },
 }
 
 /// Whether a command can change the node.
@@ -293,6 +299,7 @@ impl fmt::Display for Stdin {
             Self::Spec { .. } => f.write_str("the spec and its secrets"),
             Self::SpecChecksum { .. } => f.write_str("a checksum of the spec and its secrets"),
             Self::Binary { .. } => f.write_str("bricklayer"),
+            Self::Agent { .. } => f.write_str("the agent"),
         }
     }
 }

@@ -3,6 +3,7 @@
 //! This module has no I/O, async code, clock or randomness. That keeps planning a pure function of its inputs, and lets
 //! tests build every value by hand. It imports no other module of this crate.
 
+mod agent;
 mod answers;
 mod approval;
 mod backup_request;
@@ -28,6 +29,7 @@ mod stored_spec;
 mod suggestion;
 mod vocabulary;
 
+pub use agent::{AGENT_VERSION, EMBEDDED_AGENT, NamedAgent, Processor};
 pub use answers::{Answer, Facts, Observed, PendingQueries, UnknownReason};
 pub use approval::Approval;
 pub use backup_request::{BackupRequest, BackupTask, RestoreTarget};

@@ -18,7 +18,7 @@ use schemars::JsonSchema;
 use serde::{Serialize, Serializer};
 use sha2::{Digest, Sha256};
 
-use super::{ClusterName, Concealed, ReadError, SecretError, SecretRef};
+use super::{ClusterName, Concealed, NamedAgent, ReadError, SecretError, SecretRef};
 
 /// The folder of the controls on a node. Only root can open it.
 pub const CONTROLS_FOLDER: &str = "/etc/bricklayer/controls";
@@ -366,6 +366,7 @@ pub struct SpecCopy {
     /// Whether the run is that of `watch` on a node.
     pub is_on_node_watch: bool,
     pub binary: NodeBinary,
+    pub agents: Vec<NamedAgent>,
     /// The output of `runbook`, if the spec asks for controls.
     pub runbook: Option<Arc<str>>,
 }

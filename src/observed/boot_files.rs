@@ -17,7 +17,7 @@ use crate::desired::{Hosts, Resource, heal_gates, pacemaker_ids};
 use crate::model::NodeName;
 use crate::observed::roles::LockstepState;
 use crate::tools::corosync::join_unit;
-use crate::tools::node::runtime::{self, RuntimeState};
+use crate::tools::node::runtime::{Runtime, RuntimeState};
 use crate::tools::{guard, heal_gate, node};
 
 pub(crate) struct MissingFile<'a> {
@@ -34,7 +34,10 @@ pub(crate) fn missing<'a>(cx: &PlanContext<'a>) -> Vec<MissingFile<'a>> {
         let needed = of_units(cx, node).into_iter().chain(agents.iter().cloned());
         let missing = needed.filter(|(path, _)| exists(cx, node, path) == Some(false));
         all.extend(missing.map(|(name, effect)| MissingFile { node, name, effect }));
-        all.extend(without_runtime(cx, node).map(|effect| MissingFile { node, name: runtime::FOLDER.into(), effect }));
+        for runtime in Runtime::ALL {
+            let effect = without_runtime(cx, node, runtime);
+            all.extend(effect.map(|effect| MissingFile { node, name: runtime.folder().into(), effect }));
+        }
         let names = unresolved_names(cx, node);
         if !names.is_empty() {
             let name = format!("the lines for {} in /etc/hosts", names.join(", "));
@@ -48,21 +51,22 @@ fn exists(cx: &PlanContext<'_>, node: &NodeName, path: &str) -> Option<bool> {
     cx.query(node, &node::text_of(path)).known().map(Option::is_some)
 }
 
-/// What fails because the Python package is missing or damaged. Images have a check of their own.
-fn without_runtime(cx: &PlanContext<'_>, node: &NodeName) -> Option<&'static str> {
+/// What fails because `runtime` is missing or damaged. Images have a check of their own.
+fn without_runtime(cx: &PlanContext<'_>, node: &NodeName, runtime: Runtime) -> Option<&'static str> {
     let has_lockstep = lockstep::volumes_on(cx.spec, node).next().is_some();
     let has = |is_type: fn(&Resource) -> bool| cx.spec.services.values().flat_map(|it| &it.resources).any(is_type);
-    let programs = [
-        has_lockstep.then_some((SCRIPT_FILE, "it could not resync a volume")),
+    let of_agent = [has_lockstep.then_some((SCRIPT_FILE, "its lockstep daemon would not start"))];
+    let of_python = [
         has(|it| matches!(it, Resource::Nfs(_))).then_some((CHECK_FILE, "its NFS server would not start")),
         has(|it| matches!(it, Resource::Container(_) | Resource::Compose(_)))
             .then_some((container::PROGRAM, "its containers would not start")),
         has(|it| matches!(it, Resource::Samba(_))).then_some((PREPARE_FILE, "its Samba would not start")),
     ];
-    programs.into_iter().flatten().find_map(|(path, effect)| {
-        let (program, state) = (cx.query(node, &node::text_of(path)), cx.query(node, &runtime::state()));
-        let needs_it = program.known()?.as_deref().is_some_and(runtime::is_used_by);
-        (needs_it && *state.known()? == RuntimeState::Unusable).then_some(effect)
+    let programs = if runtime == Runtime::Agent { &of_agent[..] } else { &of_python };
+    programs.iter().flatten().find_map(|&(path, effect)| {
+        let (program, report) = (cx.query(node, &node::text_of(path)), cx.query(node, &runtime.query()));
+        let needs_it = program.known()?.as_deref().and_then(Runtime::used_by) == Some(runtime);
+        (needs_it && report.known()?.state == RuntimeState::Unusable).then_some(effect)
     })
 }
 

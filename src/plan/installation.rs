@@ -1,52 +1,109 @@
-//! Plans what a feature puts on a node: its files, the Python package, and the units that are always active.
+//! Plans what a feature puts on a node: its files, the agent or the Python package, and the units that are always active.
 
 use super::files;
 use super::planner::Assessment;
 use crate::desired::{conditions, subjects};
 use crate::model::{
-    Condition, Difference, NodeName, Observed, Place, Sentence, Step, Subject, SubjectKind, UnknownReason, Verb,
+    Blocked, Cause, Command, Condition, Difference, EMBEDDED_AGENT, NodeName, Observed, Place, Processor, Sentence,
+    Stdin, Step, Subject, SubjectKind, UnknownReason, Verb, Work,
 };
 use crate::observed::PlanContext;
 use crate::observed::systemd_units::Units;
 use crate::tools::node::installation::{Installation, OwnFile};
-use crate::tools::node::runtime::{self, RuntimeState};
+use crate::tools::node::runtime::{self, Runtime, RuntimeState};
 use crate::tools::systemd::{self, Unit};
 use crate::tools::{gluster, pacemaker};
 
-/// Plans the Python package for the launcher at `path`, whose own step must be planned already.
-pub(crate) fn ensure_runtime(cx: &PlanContext<'_>, (path, name): (&str, &NodeName), found: &mut Assessment) {
-    let [installed, launcher] = [runtime::FOLDER, path].map(|path| conditions::file_written(path, name));
-    let state = cx.query(name, &runtime::state());
-    match &state {
-        Observed::Known(state) if **state == RuntimeState::Complete => return found.met(installed),
-        Observed::Known(_) if !found.is_planned(&installed) => {
-            found.add_step(install_runtime(cx, name).provides(installed.clone()));
+/// Plans `runtime` for the launcher at `path`, whose own step must be planned already.
+pub(crate) fn ensure_runtime(
+    cx: &PlanContext<'_>,
+    runtime: Runtime,
+    (path, name): (&str, &NodeName),
+    found: &mut Assessment,
+) {
+    let [installed, launcher] = [runtime.folder(), path].map(|path| conditions::file_written(path, name));
+    let report = cx.query(name, &runtime.query());
+    match &report {
+        Observed::Known(report) if report.state == RuntimeState::Complete => return found.met(installed),
+        Observed::Known(report) if !found.is_planned(&installed) => {
+            let step = match runtime {
+                Runtime::Agent => agent_step(cx, name, &report.machine),
+                Runtime::Python => python_step(cx, name),
+            };
+            found.add_step(step.provides(installed.clone()));
         }
         Observed::Unknown(why) if *why != UnknownReason::NotAsked => found.unknown(installed.clone(), why),
         _ => {}
     }
     found.delay(&installed, |step| step.provides.contains(&launcher) && !step.provides.contains(&installed));
     // A launcher that is up to date works only after the repair.
-    if state.known() == Some(&RuntimeState::Unusable) && found.met.remove(&launcher) {
+    if report.known().is_some_and(|it| it.state == RuntimeState::Unusable) && found.met.remove(&launcher) {
         let repair = found.steps.iter_mut().filter(|step| step.provides.contains(&installed));
         repair.for_each(|step| step.provides.push(launcher.clone()));
     }
 }
 
-fn install_runtime(cx: &PlanContext<'_>, name: &NodeName) -> Step {
-    let summary = Sentence::new(format!("write {}", runtime::FOLDER)).on(name);
+fn write_step(runtime: Runtime, name: &NodeName, command: Command) -> Step {
+    let folder = runtime.folder();
+    let summary = Sentence::new(format!("write {folder}")).on(name);
+    Step::run(&subjects::file(folder, name), Verb::Write, summary, Place::On(name.clone()), command)
+        .because(Difference::file(folder, false))
+}
+
+fn python_step(cx: &PlanContext<'_>, name: &NodeName) -> Step {
     // Both packages depend on Python.
     let package = if cx.spec.has_manager() { pacemaker::DAEMON } else { gluster::PACKAGE };
-    Step::run(&subjects::file(runtime::FOLDER, name), Verb::Write, summary, Place::On(name.clone()), runtime::install())
-        .because(Difference::file(runtime::FOLDER, false))
-        .requires(conditions::package_installed(name, package))
+    write_step(Runtime::Python, name, runtime::install_python()).requires(conditions::package_installed(name, package))
+}
+
+fn agent_step(cx: &PlanContext<'_>, name: &NodeName, machine: &str) -> Step {
+    match install_agent(cx, name, machine) {
+        Ok(command) => write_step(Runtime::Agent, name, command),
+        Err((because, hint)) => {
+            let (subject, summary) = (subjects::file(Runtime::Agent.folder(), name), "check agents in the spec");
+            Blocked::new(Cause::Refused, because, hint).step(&subject, Verb::Check, summary)
+        }
+    }
+}
+
+/// The command that installs the agent on a node with the processor `machine`. The error is a message with a hint.
+pub(crate) fn install_agent(cx: &PlanContext<'_>, name: &NodeName, machine: &str) -> Result<Command, (String, String)> {
+    if machine == runtime::SIMULATED_MACHINE {
+        return Ok(runtime::install_agent(Stdin::Nothing));
+    }
+    if Processor::of(EMBEDDED_AGENT).is_some_and(|it| it.fits(machine)) {
+        return Ok(runtime::install_agent(Stdin::Agent { path: None }));
+    }
+    let named = &cx.intent.copy.agents;
+    if let Some(agent) = named.iter().find(|agent| agent.processor.as_ref().is_ok_and(|it| it.fits(machine))) {
+        return Ok(runtime::install_agent(Stdin::Agent { path: Some(agent.path.clone()) }));
+    }
+    let mut because = vec![format!("{name} needs the agent, and there is no build for its processor, {machine}")];
+    because.extend(named.iter().filter_map(|agent| agent.processor.clone().err()));
+    let file = format!("bricklayer-agent-{machine}");
+    let hint = format!(
+        "copy /usr/lib/bricklayer/bricklayer-agent from the {machine} package of this bricklayer to {file} beside the \
+         spec, and write `agents: [./{file}]`; or run bricklayer on a computer with that processor"
+    );
+    Err((because.join("; "), hint))
+}
+
+/// The steps that report a node for which no build of the agent fits.
+pub(super) fn unfit_agents(found: &Assessment) -> impl Iterator<Item = Step> {
+    let is_agent = |it: &Subject| it.node.as_ref().is_some_and(|on| *it == subjects::file(Runtime::Agent.folder(), on));
+    let steps = found.steps.iter().filter(|step| step.verb == Verb::Check && matches!(step.work, Work::Blocked(_)));
+    steps.filter(move |step| is_agent(&step.subject)).map(|step| Step { requires: Vec::new(), ..step.clone() })
 }
 
 impl OwnFile {
     pub(crate) fn assess(&self, cx: &PlanContext<'_>, name: &NodeName, found: &mut Assessment) {
         files::ensure_text(cx, (self.path, name), self.text, self.writer(), found);
-        if self.needs_runtime() {
-            ensure_runtime(cx, (self.path, name), found);
+        if let Some(runtime) = self.runtime() {
+            ensure_runtime(cx, runtime, (self.path, name), found);
+        }
+        if let Some(launcher) = self.launcher {
+            let written = conditions::file_written(self.path, name);
+            found.delay(&conditions::file_written(launcher, name), |step| step.provides.contains(&written));
         }
     }
 }

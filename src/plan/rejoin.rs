@@ -8,7 +8,7 @@
 
 use super::planner::Assessment;
 use super::volumes::{self, BrickSetChange};
-use crate::desired::lockstep::{self, AGENT_FILE};
+use crate::desired::lockstep::{self, AGENT_FILE, SCRIPT_FILE};
 use crate::desired::{HealGate, Spec, Volume, VolumeState, conditions, subjects};
 use crate::model::{Blocked, Cause, Condition, Next, NodeName, Request, ServiceName, SubjectState, VolumeName, Work};
 use crate::observed::PlanContext;
@@ -36,7 +36,8 @@ pub(super) fn healed_before_return(cx: &PlanContext<'_>, node: &NodeName) -> Vec
 /// node joins, and does not use a node on which the agent was missing.
 fn lockstep_ready(spec: &Spec, node: &NodeName) -> Vec<Condition> {
     let bricks = lockstep::volumes(spec).flat_map(|(_, volume)| &volume.bricks).filter(|brick| brick.node == *node);
-    let agent = lockstep::volumes(spec).next().map(|_| conditions::file_written(AGENT_FILE, node));
+    let files = lockstep::volumes(spec).take(1).flat_map(|_| [SCRIPT_FILE, AGENT_FILE]);
+    let agent = files.map(|path| conditions::file_written(path, node));
     bricks.map(conditions::brick_served).chain(agent).collect()
 }
 

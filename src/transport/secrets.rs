@@ -20,8 +20,8 @@ use tokio::time::Instant;
 use super::Transport;
 use crate::input::{self, InputKind};
 use crate::model::{
-    AbsPath, Command, Failure, Lease, NodeName, Outcome, Output, Program, SecretError, SecretForm, SecretRef,
-    SpecVersion, Stdin,
+    AbsPath, Command, EMBEDDED_AGENT, Failure, Lease, NodeName, Outcome, Output, Program, SecretError, SecretForm,
+    SecretRef, SpecVersion, Stdin, hash,
 };
 use crate::transport::scram;
 
@@ -98,6 +98,8 @@ impl WithSecrets {
     fn stdin(&self, stdin: &Stdin, files: &RemoteFiles) -> Result<Stdin, SecretError> {
         let read = |secret: &SecretRef| read_secret(secret, &self.folder);
         let remote = || files.get(stdin).cloned().unwrap_or_else(|| Ok(String::new()));
+        let program =
+            |path: &PathBuf| fs::read(path).map_err(|error| SecretError::Unreadable(path.clone(), reason(&error)));
         Ok(Stdin::Text(match stdin {
             Stdin::Nothing | Stdin::Text(_) | Stdin::Package | Stdin::Concealed { .. } => return Ok(stdin.clone()),
             Stdin::Secret(secret) => read(secret)?,
@@ -107,11 +109,16 @@ impl WithSecrets {
             Stdin::Spec { version, content } => content
                 .line(&SpecVersion { at: Timestamp::now(), by: author(), ..SpecVersion::clone(version) }, &read)?,
             Stdin::SpecChecksum { content } => content.checksum(&read)?,
-            Stdin::Binary { path } => {
-                BASE64.encode(fs::read(path).map_err(|error| SecretError::Unreadable(path.clone(), reason(&error)))?)
-            }
+            Stdin::Binary { path } => BASE64.encode(program(path)?),
+            Stdin::Agent { path: Some(path) } => with_checksum(&program(path)?),
+            Stdin::Agent { path: None } => with_checksum(EMBEDDED_AGENT),
         }))
     }
+}
+
+/// A program that has lost its end may still start, so the node needs a checksum.
+fn with_checksum(program: &[u8]) -> String {
+    format!("{}\n{}", hash(program), BASE64.encode(program))
 }
 
 /// The user and the name of this computer.

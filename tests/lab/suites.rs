@@ -40,14 +40,16 @@ fn every_suite_covers_paths_that_exist() {
 }
 
 #[test]
-fn every_part_of_the_python_package_is_covered_by_a_suite() {
+fn every_part_of_the_agent_and_of_the_python_package_is_covered_by_a_suite() {
     let files = fs::read_dir(root().join("tests/soak")).unwrap();
     let scripts: String = files.map(|file| fs::read_to_string(file.unwrap().path()).unwrap()).collect();
     let covered: Vec<_> =
         scripts.lines().filter(|it| it.starts_with("# Covers: ")).flat_map(str::split_whitespace).collect();
-    for entry in fs::read_dir(root().join("node/bricklayer_node")).unwrap().map(Result::unwrap) {
-        let path = format!("node/bricklayer_node/{}", entry.file_name().display());
-        let is_part = entry.path().join("__init__.py").exists();
-        assert!(!is_part || covered.contains(&path.as_str()), "no line `# Covers:` in tests/soak names {path}");
+    for (folder, marker) in [("crates/agent/src", "mod.rs"), ("node/bricklayer_node", "__init__.py")] {
+        for entry in fs::read_dir(root().join(folder)).unwrap().map(Result::unwrap) {
+            let path = format!("{folder}/{}", entry.file_name().display());
+            let is_part = entry.path().join(marker).exists();
+            assert!(!is_part || covered.contains(&path.as_str()), "no line `# Covers:` in tests/soak names {path}");
+        }
     }
 }

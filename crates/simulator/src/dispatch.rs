@@ -65,6 +65,8 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         "query-fencings" => logs::query_fencings,
         "query-open-logs" => logs::query_open_logs,
         "write-file" => files::write_file,
+        "query-agent" => host::runtime::query_agent,
+        "install-agent" => host::runtime::install_agent,
         "query-runtime" => host::runtime::query,
         "install-runtime" => host::runtime::install,
         "remove-file" => files::remove_file,
@@ -222,6 +224,7 @@ fn cluster_fake(name: &str) -> Option<(Fake, Option<&'static str>)> {
         // Simulated nodes have a recent kernel.
         "query-lockstep-support" => (|_, _, _| program::silent(), None),
         "query-lockstep-daemon" => (lockstep::progress::query_daemon, None),
+        "query-lockstep-start" => (lockstep::commands::query_start, None),
         "query-lockstep-clients" => (other_clients::query_clients, None),
         "query-agent" => (devices::query_agent, None),
         "query-authkey" => (authkey::query_authkey, None),

@@ -58,15 +58,16 @@ pub(crate) fn check(loaded: &mut LoadedSpec, file: &Path, missing: Severity) {
             findings.error(secret.path, "unusable-secret", message, hint);
         }
     }
-    // A missing binary matters only to a node that needs it.
-    if let Some(path) = spec.controls_settings().and_then(|it| it.binary.as_ref())
-        && spec_copy::machine(&folder.join(path)).is_err_and(|error| error.kind() == ErrorKind::InvalidData)
-    {
-        let (message, hint) = (
-            format!("{} is not a program for Linux", path.display()),
-            "name the file `bricklayer` itself, not a package or a folder",
-        );
-        findings.error(SpecPath::of(["controls", "binary"]), "bad-value", message, hint);
+    let binary = spec.controls_settings().and_then(|it| it.binary.as_ref());
+    let binary = binary.map(|path| (SpecPath::of(["controls", "binary"]), path, "bricklayer"));
+    let agents = spec.agents.iter().map(|path| (SpecPath::of(["agents"]), path, "bricklayer-agent"));
+    for (key, path, name) in binary.into_iter().chain(agents) {
+        // A missing program matters only to a node that needs it.
+        if spec_copy::machine(&folder.join(path)).is_err_and(|error| error.kind() == ErrorKind::InvalidData) {
+            let message = format!("{} is not a program for Linux", path.display());
+            let hint = format!("name the file `{name}` itself, not a package or a folder");
+            findings.error(key, "bad-value", message, hint);
+        }
     }
     loaded.add(findings);
 }

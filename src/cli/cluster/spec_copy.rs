@@ -1,4 +1,4 @@
-//! What the planner needs to know about the copy of a spec on this computer, and about the binary for the nodes.
+//! What the planner needs to know about the copy of a spec on this computer, and about the programs for the nodes.
 
 use std::fs::{self, File};
 use std::io::{self, Read};
@@ -6,8 +6,9 @@ use std::path::{Path, PathBuf};
 
 use crate::cli::on_node;
 use crate::desired::{Spec, TransportSpec};
-use crate::model::{BUILD, CONTROLS_FOLDER, NodeBinary, SpecCopy, VersionName, hash};
+use crate::model::{BUILD, CONTROLS_FOLDER, NamedAgent, NodeBinary, Processor, SpecCopy, VersionName, hash};
 use crate::report;
+use crate::tools::node::runtime;
 use crate::view::{TextStyle, runbook};
 
 pub(super) fn of(spec: &Spec, file: &Path, state_folder: &Path) -> SpecCopy {
@@ -19,12 +20,19 @@ pub(super) fn of(spec: &Spec, file: &Path, state_folder: &Path) -> SpecCopy {
             .unwrap_or_else(|error| NodeBinary::Unavailable(format!("{} cannot be used: {error}", path.display()))),
         None => own_binary(),
     };
+    let agent = |name: &PathBuf| {
+        let path = file.with_file_name("").join(name);
+        let processor =
+            if is_on_node { Err(io::Error::other("the nodes do not store it")) } else { named_agent(&path) };
+        NamedAgent { path, processor: processor.map_err(|error| format!("{} cannot be used: {error}", name.display())) }
+    };
     let recorded = || fs::read_to_string(base_file(state_folder, file)).ok()?.trim().parse().ok();
     SpecCopy {
         base: if is_on_node { on_node::base(file) } else { recorded() },
         is_written: true,
         is_on_node_watch: false,
         binary,
+        agents: spec.agents.iter().map(agent).collect(),
         runbook: settings.map(|_| runbook::runbook(&report::runbook(spec), TextStyle::plain()).into()),
     }
 }
@@ -60,28 +68,43 @@ fn named_binary(path: &Path) -> io::Result<NodeBinary> {
     Ok(NodeBinary::File { path: path.to_owned(), id: hash(&bytes)[..16].to_owned(), machine })
 }
 
+/// Like [`named_binary`], it accepts no other file.
+fn named_agent(path: &Path) -> io::Result<Processor> {
+    let processor = Processor(machine(path)?);
+    runtime::check_agent(&fs::read(path)?).map_err(io::Error::other)?;
+    Ok(processor)
+}
+
 /// The processor of a program, from its ELF header.
 pub(super) fn machine(path: &Path) -> io::Result<Option<&'static str>> {
     let mut header = Vec::new();
     if fs::metadata(path)?.is_file() {
         File::open(path)?.take(20).read_to_end(&mut header)?;
     }
-    match header[..] {
-        // The types 2 and 3 are programs, unlike a core dump.
-        [0x7f, b'E', b'L', b'F', .., 2 | 3, 0, 62, 0] => Ok(Some("x86_64")),
-        [0x7f, b'E', b'L', b'F', .., 2 | 3, 0, 183, 0] => Ok(Some("aarch64")),
-        [0x7f, b'E', b'L', b'F', .., 2 | 3, 0, _, _] => Ok(None),
-        _ => Err(io::Error::new(io::ErrorKind::InvalidData, "it is not a program for Linux")),
-    }
+    let processor = Processor::of(&header).map(|it| it.0);
+    processor.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "it is not a program for Linux"))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::model::{AGENT_VERSION, EMBEDDED_AGENT};
 
     #[test]
     fn only_a_build_of_bricklayer_can_be_named_as_the_binary() {
         assert!(named_binary(&std::env::current_exe().unwrap()).is_ok());
         assert!(named_binary(Path::new("/bin/sh")).is_err());
+    }
+
+    #[test]
+    fn only_this_version_of_the_agent_can_be_named() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        fs::write(&file, EMBEDDED_AGENT).unwrap();
+        assert_eq!(named_agent(file.path()).ok(), Processor::of(EMBEDDED_AGENT));
+        let error = |path: &Path| named_agent(path).unwrap_err().to_string();
+        assert!(error(Path::new("/bin/sh")).contains("not the agent of this build"));
+        assert!(error(&std::env::current_exe().unwrap()).contains("bricklayer itself"));
+        fs::write(&file, format!("a text with {AGENT_VERSION}")).unwrap();
+        assert!(error(file.path()).contains("not a program"));
     }
 }

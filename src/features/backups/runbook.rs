@@ -6,7 +6,7 @@ use super::{program, rules, settings};
 use crate::desired::sections::backups::{Backup, BackupRepository, UriStyle};
 use crate::model::{Chapter, Instruction};
 use crate::report::runbook::step;
-use crate::tools::node::runtime;
+use crate::tools::node::runtime::Runtime;
 use crate::tools::pacemaker::HoldReason;
 
 pub(super) fn restore_by_hand(job: &Job<'_>) -> Chapter {
@@ -44,8 +44,12 @@ pub(super) fn set_up_by_hand(job: &Job<'_>) -> Chapter {
         String::from(schedule.clone()),
         settings::scratch(job)
     );
-    let pack =
-        format!("(umask 077; tar -cPf backup.tar {} {} {})", program::FILE, runtime::FOLDER, program::folder(job.name));
+    let pack = format!(
+        "(umask 077; tar -cPf backup.tar {} {} {})",
+        program::FILE,
+        Runtime::Python.folder(),
+        program::folder(job.name)
+    );
     let packages: Vec<_> = job.helpers().into_iter().filter_map(|it| it.candidates().next()).collect();
     let install = format!("Install {}, and schedule the backup. Then delete both archives.", packages.join(", "));
     let unpack = ["tar -xPf backup.tar".to_owned(), format!("{} {} configure", program::FILE, job.name)];

@@ -5,7 +5,7 @@ use crate::desired::resources::mount::IMAGE_PROGRAM;
 use crate::desired::{Mount, Spec, Volume};
 use crate::model::Chapter;
 use crate::report::runbook::step;
-use crate::tools::node::runtime;
+use crate::tools::node::runtime::Runtime;
 
 pub(super) fn chapters(spec: &Spec) -> Vec<Chapter> {
     let mounts = spec.mounts.values().filter(|mount| mount.image.is_some());
@@ -55,9 +55,9 @@ fn repair(mount: &Mount) -> Chapter {
 }
 
 fn new_node(spec: &Spec, mount: &Mount) -> Chapter {
-    let (package, agent) = (runtime::FOLDER, program::AGENT_FILE);
+    let (folder, agent) = (Runtime::Agent.folder(), program::AGENT_FILE);
     let says = format!(
-        "Install xfsprogs and e2fsprogs, and copy {IMAGE_PROGRAM}, {package} and {agent} from another node. \
+        "Install xfsprogs and e2fsprogs, and copy {IMAGE_PROGRAM}, {folder} and {agent} from a node with the same processor. \
          Before the empty brick joins the volume, make it sync each write. Otherwise, a power cut can undo writes to the image."
     );
     let steps = vec![step(says, "the new node", on_bricks(spec, mount, |brick| format!("chattr +S {brick}")))];

@@ -4,8 +4,8 @@ use super::state::ImageMount;
 use super::{packages, program};
 use crate::model::Next;
 use crate::observed::failover::takeover::{Gaps, Takeover};
-use crate::tools::node::runtime::RuntimeState;
-use crate::tools::node::{self, runtime};
+use crate::tools::node;
+use crate::tools::node::runtime::{Runtime, RuntimeState};
 
 pub(super) fn check(&Takeover { cx, name, to, .. }: &Takeover<'_>, gaps: &mut Gaps) {
     let mut images = ImageMount::all(cx);
@@ -23,9 +23,10 @@ pub(super) fn check(&Takeover { cx, name, to, .. }: &Takeover<'_>, gaps: &mut Ga
     for path in program::INSTALLATION.files.iter().map(|file| file.path) {
         match gaps.need(&cx.query(to, &node::text_of(path))) {
             Some(None) => missing.push(path.to_owned()),
-            Some(Some(text)) if runtime::is_used_by(text) => {
-                let is_damaged = gaps.need(&cx.query(to, &runtime::state())) == Some(&RuntimeState::Unusable);
-                missing.extend(is_damaged.then(|| runtime::FOLDER.to_owned()));
+            Some(Some(text)) if Runtime::used_by(text) == Some(Runtime::Agent) => {
+                let report = cx.query(to, &Runtime::Agent.query());
+                let is_damaged = gaps.need(&report).is_some_and(|it| it.state == RuntimeState::Unusable);
+                missing.extend(is_damaged.then(|| Runtime::Agent.folder().to_owned()));
             }
             _ => {}
         }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::program::{CurrentReplicas, DiskEvent, DiskHealth, SCRIPT_FILE, vitals};
+use super::program::{DiskEvent, DiskHealth, Holder, SCRIPT_FILE, vitals};
 use super::state::ReplicaRecord;
 use crate::desired::lockstep as desired;
 use crate::desired::resources::mount::IMAGE_PROGRAM;
@@ -68,7 +68,7 @@ pub(super) fn unmountable(cx: &PlanContext<'_>, volume: &VolumeName, record: &Re
     let node = record.only_current()?;
     let own = health(node).filter(|it| it.is_unmountable)?;
     let (other, report) = record.reports.iter().find(|(other, _)| **other != node)?;
-    let has_other_written = report.as_ref().is_some_and(|it| it.current != CurrentReplicas::Both)
+    let has_other_written = report.as_ref().is_some_and(|it| it.record.holder != Holder::Both)
         && health(other).is_some_and(|it| !it.is_untouched);
     let problem = format!("the image of volume {volume} does not mount on {node}, so it is not copied to {other}");
     Some(if own.is_untouched && !has_other_written {

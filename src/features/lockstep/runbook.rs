@@ -6,7 +6,7 @@ use crate::desired::{Service, Spec};
 use crate::model::{Chapter, Instruction, NodeName, ServiceName, VolumeName};
 use crate::report::runbook::{ANY, command_line, step};
 use crate::tools::gluster;
-use crate::tools::node::runtime;
+use crate::tools::node::runtime::Runtime;
 
 pub(super) fn assumptions(spec: &Spec) -> Vec<Instruction> {
     let mut steps = Vec::new();
@@ -26,8 +26,9 @@ pub(super) fn install(spec: &Spec, node: &NodeName, other: &NodeName) -> Vec<Ins
         let says = format!(
             "Volume {name} resyncs only after the node has joined, so do not wait for it. Before the node joins, copy \
              {SCRIPT_FILE}, {}, {AGENT_FILE} and {} from {other}, and install nftables. In `ExecStart` of the \
-             unit, swap the two nodes with their hosts, and invert the last argument.",
-            runtime::FOLDER,
+             unit, swap the two nodes with their hosts, and invert the last argument. If the processors differ, take \
+             `bricklayer-agent` from the package of bricklayer for this one.",
+            Runtime::Agent.folder(),
             unit_file(name.as_str())
         );
         steps.push(step(says, node.as_str(), [format!("systemctl enable --now {}", unit_name(name.as_str()))]));

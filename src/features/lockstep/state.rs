@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::program::{self, CurrentReplicas, DaemonReport};
+use super::program::{self, DaemonReport, Holder};
 use crate::desired::resources::mount::{IMAGE_AGENT, LOCKSTEP_AGENT};
 use crate::desired::{Spec, Volume, lockstep as desired};
 use crate::model::{Next, NodeName, Observed, ResyncStatus, VolumeName};
@@ -131,7 +131,7 @@ pub(crate) fn volume_depending_on<'a>(cx: &PlanContext<'a>, node: &NodeName) -> 
 pub(crate) fn unfenced_node<'a>(spec: &'a Spec, pacemaker: &PacemakerState) -> Option<&'a NodeName> {
     desired::volumes(spec).find_map(|(name, volume)| {
         let reports = ReplicaRecord::of(pacemaker, name, volume).reports;
-        reports.values().flatten().find(|report| report.doubts_peer_is_off)?;
+        reports.values().flatten().find(|report| report.doubts)?;
         reports.into_iter().find(|(_, report)| report.is_none()).map(|(node, _)| node)
     })
 }
@@ -154,7 +154,7 @@ impl<'a> ReplicaRecord<'a> {
         let attribute = program::attribute(name.as_str());
         let report = |node: &NodeName| {
             let attributes = pacemaker.cib.attributes.get(node.as_str()).filter(|_| is_member(pacemaker, node))?;
-            DaemonReport::parse(attributes.get(&attribute)?)
+            attributes.get(&attribute)?.parse::<DaemonReport>().ok()
         };
         let reports: BTreeMap<_, _> = desired::nodes(volume).map(|node| (node, report(node))).collect();
         let gate = heal_gate::attribute(name.as_str());
@@ -165,26 +165,33 @@ impl<'a> ReplicaRecord<'a> {
 
     /// The report with the highest epoch.
     pub(crate) fn newest(&self) -> Option<&DaemonReport> {
-        self.reports.values().flatten().max_by_key(|report| report.epoch)
+        self.reports.values().flatten().max_by_key(|report| report.record.epoch)
+    }
+
+    /// When the current replicas last changed.
+    pub(crate) fn since(&self) -> Option<jiff::Timestamp> {
+        let seconds = i64::try_from(self.newest()?.record.since).ok().filter(|seconds| *seconds > 0)?;
+        jiff::Timestamp::from_second(seconds).ok()
     }
 
     /// The node with the only current replica, if the other replica is recorded as outdated.
     pub(crate) fn only_current(&self) -> Option<&'a NodeName> {
-        let CurrentReplicas::Only { node: current, .. } = &self.newest()?.current else { return None };
-        self.reports.keys().find(|node| node.as_str() == current && !self.is_lost()).copied()
+        let Holder::Only(current) = &self.newest()?.record.holder else { return None };
+        self.reports.keys().find(|node| node.as_str() == current.node && !self.is_lost()).copied()
     }
 
     /// Whether each current replica was replaced or put back to a snapshot. Only `service recover` ends that.
     pub(crate) fn is_lost(&self) -> bool {
-        let is_replaced = |(own, report): (&&NodeName, &Option<DaemonReport>)| match self.newest().map(|it| &it.current)
-        {
-            Some(CurrentReplicas::Only { node, replica }) => {
-                own.as_str() == node && report.as_ref().is_some_and(|report| report.replica != *replica)
-            }
-            _ => false,
-        };
+        let is_replaced =
+            |(own, report): (&&NodeName, &Option<DaemonReport>)| match self.newest().map(|it| &it.record.holder) {
+                Some(Holder::Only(current)) => {
+                    own.as_str() == current.node
+                        && report.as_ref().is_some_and(|report| report.run.replica() != current.id)
+                }
+                _ => false,
+            };
         self.reports.iter().any(is_replaced)
-            || self.reports.values().all(|it| it.as_ref().is_some_and(|it| it.rejects_peer))
+            || self.reports.values().all(|it| it.as_ref().is_some_and(|it| it.rejects.is_some()))
     }
 
     /// A message and a hint, if the current replica [is lost](Self::is_lost).
@@ -201,11 +208,11 @@ impl<'a> ReplicaRecord<'a> {
     /// Whether the replica on `node` has every acknowledged write. `None` if that is unknown, as on a node that has
     /// booted alone: its peer may have continued without it.
     pub(crate) fn is_current(&self, node: &NodeName) -> Option<bool> {
-        match &self.newest()?.current {
+        match &self.newest()?.record.holder {
             _ if self.is_lost() => Some(false),
-            CurrentReplicas::Unrecorded => None,
-            CurrentReplicas::Only { node: current, .. } => Some(current == node.as_str()),
-            CurrentReplicas::Both => {
+            Holder::None => None,
+            Holder::Only(current) => Some(current.node == node.as_str()),
+            Holder::Both => {
                 let is_alone = self.reports.values().any(Option::is_none);
                 (self.is_in_sync() || (is_alone && self.has_open_gate)).then_some(true)
             }
@@ -214,13 +221,13 @@ impl<'a> ReplicaRecord<'a> {
 
     /// Whether both daemons have a record.
     pub(crate) fn has_begun(&self) -> bool {
-        self.reports.values().all(|report| report.as_ref().is_some_and(|it| it.current != CurrentReplicas::Unrecorded))
+        self.reports.values().all(|report| report.as_ref().is_some_and(|it| it.record.holder != Holder::None))
     }
 
     /// Whether both daemons report that both replicas are current.
     pub(crate) fn is_in_sync(&self) -> bool {
         self.reports
             .values()
-            .all(|report| report.as_ref().is_some_and(|it| it.current == CurrentReplicas::Both && !it.rejects_peer))
+            .all(|report| report.as_ref().is_some_and(|it| it.record.holder == Holder::Both && it.rejects.is_none()))
     }
 }

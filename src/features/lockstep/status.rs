@@ -27,7 +27,7 @@ pub(super) fn status(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -
     let alone = record.as_ref().filter(|record| record.only_current().is_some());
     Some(LockstepStatus {
         replicas: desired::nodes(volume).map(replica).collect(),
-        alone_since: alone.and_then(|record| record.newest()?.since),
+        alone_since: alone.and_then(|record| record.since()),
         resync: resync(cx, name.as_str()),
     })
 }
@@ -109,7 +109,7 @@ fn reasons(cx: &PlanContext<'_>, pacemaker: &PacemakerState, name: &VolumeName, 
     let record = ReplicaRecord::of(pacemaker, name, volume);
     let mut reasons = Vec::new();
     if let Some(current) = record.only_current() {
-        let since = record.newest().and_then(|report| report.since);
+        let since = record.since();
         let since = since.map(|at| at.strftime(" since %F %T UTC").to_string()).unwrap_or_default();
         let running =
             desired::service(cx.spec, name).filter(|service| pacemaker.state.owner(service.as_str()).is_some());
@@ -136,7 +136,7 @@ fn reasons(cx: &PlanContext<'_>, pacemaker: &PacemakerState, name: &VolumeName, 
     }
     if reasons.is_empty() && record.reports.values().all(Option::is_some) && !record.is_in_sync() {
         reasons.push(format!("the lockstep daemons of volume {name} do not report both replicas as current yet"));
-    } else if reasons.is_empty() && record.is_in_sync() && record.reports.values().flatten().any(|it| it.is_unclean) {
+    } else if reasons.is_empty() && record.is_in_sync() && record.reports.values().flatten().any(|it| it.unclean) {
         reasons.push(format!("the replicas of volume {name} may differ, so a resync is due"));
     }
     reasons

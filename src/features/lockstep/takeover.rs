@@ -1,6 +1,6 @@
 //! Whether the protocol lets a node run a service without the other node, and why not.
 
-use super::program;
+use super::program::{self, BrickState};
 use super::state::{MountAgent, ReplicaRecord, has_options, is_daemon_running, is_daemon_working, needs_record};
 use crate::desired::{Volume, lockstep};
 use crate::model::{Next, NodeName, ServiceName, VolumeName};
@@ -73,14 +73,14 @@ pub(super) fn closed_gate(
                 (", which is not available", Some(bring_back(current)))
             } else if !takes_services(pacemaker, current) {
                 (", which is in standby", Some(format!("run {}", cx.suggest(Next::Resume(current.as_str())))))
-            } else if record.reports[current].as_ref().is_some_and(|report| report.brick == "down") {
+            } else if record.reports[current].as_ref().is_some_and(|report| report.brick == BrickState::Down) {
                 (", whose brick is down", None)
             } else {
                 (", whose lockstep daemon has not confirmed that yet", None)
             };
             (format!("the only current replica of volume {volume} is on {current}{state}"), hint)
         }
-        (None, Some(lost)) if record.reports.values().flatten().any(|report| report.brick != "down") => {
+        (None, Some(lost)) if record.reports.values().flatten().any(|report| report.brick != BrickState::Down) => {
             let alone = other_than(lost);
             let because = format!("{alone} has started without {lost}, which may have newer writes to volume {volume}");
             (because, Some(bring_back(lost)))

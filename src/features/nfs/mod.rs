@@ -17,6 +17,7 @@ use crate::observed::PlanContext;
 use crate::plan::installation::ensure_runtime;
 use crate::plan::planner::{Assessment, Planner};
 use crate::tools::node::installation::Installation;
+use crate::tools::node::runtime::Runtime;
 
 pub(super) const INSTALLATION: Installation = Installation {
     purpose: "run the [NFS server](nfs.md)",
@@ -43,7 +44,7 @@ impl Planner for NfsServers {
         let servers =
             all_resources(cx.spec).filter(|it| matches!(it.resource, Resource::Nfs(_)) && !it.service.is_omitted);
         for node in servers.flat_map(|it| cx.spec.eligible_nodes(it.service)) {
-            ensure_runtime(cx, (CHECK_FILE, node), found);
+            ensure_runtime(cx, Runtime::Python, (CHECK_FILE, node), found);
         }
     }
 }

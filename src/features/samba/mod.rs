@@ -22,7 +22,7 @@ use crate::observed::PlanContext;
 use crate::plan::installation::ensure_runtime;
 use crate::plan::planner::{Assessment, Planner};
 use crate::tools::node::installation::{Installation, OwnFile};
-use crate::tools::node::runtime::launcher;
+use crate::tools::node::runtime::{Runtime, launcher};
 
 pub(super) const INSTALLATION: Installation = Installation {
     purpose: "run [Samba](samba.md)",
@@ -63,7 +63,7 @@ pub(super) fn assess_programs(cx: &PlanContext<'_>, found: &mut Assessment) {
         for node in cx.spec.eligible_nodes(entry.service) {
             INSTALLATION.assess_files(cx, node, found);
             if !entry.service.is_omitted {
-                ensure_runtime(cx, (PREPARE_FILE, node), found);
+                ensure_runtime(cx, Runtime::Python, (PREPARE_FILE, node), found);
             }
         }
     }

@@ -81,7 +81,6 @@ impl VolumeTimer<'_> {
         self.step(Verb::Enable, "schedule the comparisons", program::schedule(self.name, verify))
             .because(Difference::new("verify", String::from(verify.schedule.clone())))
             .requires(conditions::file_written(program::FILE, self.node))
-            // It depends on Python.
             .requires(conditions::package_installed(self.node, gluster::PACKAGE))
     }
 }

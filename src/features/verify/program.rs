@@ -4,16 +4,19 @@ use std::time::Duration;
 
 use crate::desired::resources::mount::IMAGE_PROGRAM;
 use crate::desired::sections::verify::{ReadRate, VerifySchedule};
-use crate::model::{Command, Output, Program, Query, ReadError, ReplicaDifference, Script, VolumeName, script};
+use crate::model::{
+    Command, Next, NodeName, Observed, Output, Program, Query, ReadError, ReplicaDifference, Script, VolumeName, script,
+};
+use crate::observed::PlanContext;
+use crate::plan::installation::install_agent;
 use crate::tools::node::installation::{Installation, OwnFile};
-use crate::tools::node::runtime::launcher;
-use crate::tools::node::{self, runtime};
-use crate::tools::succeeded;
+use crate::tools::node::runtime::{Runtime, RuntimeState, agent_launcher};
+use crate::tools::{node, succeeded};
 
 pub(crate) const FILE: &str = "/usr/local/lib/bricklayer/verify";
 const REMOVE: Script = script!("remove-verify", "remove-verify.sh");
 
-const LAUNCHER: OwnFile = OwnFile::program(FILE, launcher!("verify"));
+const LAUNCHER: OwnFile = OwnFile::program(FILE, agent_launcher!("verify"));
 pub(crate) const INSTALLATION: Installation = Installation {
     purpose: "[compare and repair replicas](verify.md)",
     files: &[LAUNCHER],
@@ -23,9 +26,19 @@ pub(crate) const INSTALLATION: Installation = Installation {
     ..Installation::NOTHING
 };
 
-/// For a comparison that no plan has prepared.
-pub(crate) fn install() -> [Command; 2] {
-    [runtime::install(), node::write_program(FILE, LAUNCHER.text)]
+/// The commands that install the program for a comparison that no plan has prepared. The error is a message with a hint.
+pub(crate) fn install(cx: &PlanContext<'_>, node: &NodeName) -> Result<Vec<Command>, (String, String)> {
+    let agent = match cx.query_even_if_drained(node, &Runtime::Agent.query()) {
+        Observed::Known(report) if report.state == RuntimeState::Complete => None,
+        Observed::Known(report) => Some(install_agent(cx, node, &report.machine)?),
+        Observed::Pending(condition) => return Err((format!("not yet: {condition}"), apply_first(cx))),
+        Observed::Unknown(why) => return Err((why.to_string(), apply_first(cx))),
+    };
+    Ok(agent.into_iter().chain([node::write_program(FILE, LAUNCHER.text)]).collect())
+}
+
+fn apply_first(cx: &PlanContext<'_>) -> String {
+    format!("run {} first", cx.suggest(Next::Apply))
 }
 
 /// Starts a job. `task` is empty for a comparison.

@@ -14,6 +14,7 @@ mod tls;
 mod units;
 
 use super::corosync::link_obstacle;
+use super::installation;
 use super::planner::Assessment;
 use super::roles::PlanRoles;
 use super::safety::Rule;
@@ -54,6 +55,7 @@ pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     if cx.intent.request.is_none() {
         obstacles.extend(spec_errors::obstacles(cx));
     }
+    obstacles.extend(installation::unfit_agents(found));
     if !obstacles.is_empty() {
         found.refuse(obstacles);
     }

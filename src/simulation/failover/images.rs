@@ -87,10 +87,13 @@ fn a_brick_that_does_not_sync_and_a_missing_agent_are_reported_and_repaired() {
 }
 
 #[test]
-fn a_lost_python_package_is_reported_and_repaired() {
+fn a_lost_agent_is_reported_and_repaired() {
     let cluster = Cluster::deployed(&with_image());
-    cluster.change_node("node02", |node| node.files.retain(|path, _| !path.contains("/bricklayer/python/")));
-    assert_shows(&cluster.status_text(), &["degraded", "cannot fail over to node02", "could not resync a volume"]);
+    cluster.change_node("node02", |node| node.files.retain(|path, _| !path.contains("/bricklayer/agent/")));
+    assert_shows(
+        &cluster.status_text(),
+        &["degraded", "cannot fail over to node02", "its lockstep daemon would not start"],
+    );
     cluster.converge();
     assert_eq!(cluster.status().health, Health::Healthy);
 }

@@ -1,6 +1,7 @@
 //! Checks that `status` is right about the next failure, and that `plan` finds the problems of new servers.
 
 mod addresses;
+mod agent;
 mod blackout;
 pub(crate) mod cluster;
 mod containers;

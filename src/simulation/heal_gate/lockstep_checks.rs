@@ -8,7 +8,7 @@ use simulator::{Access, CibNodeState, client_access};
 use super::fault_run::{Checks, Nodes, cib_of, has_joined, sees_other};
 use super::fixture::{BRICK, CLUSTER_NETWORK, Fixture, MOUNT_POINT, NODES, STORAGE_NETWORK, VOLUME, other};
 use super::simulated_clients::{SimulatedClient, is_blamed, reachable_bricks};
-use crate::features::lockstep::program::{self as lockstep, CurrentReplicas, DaemonReport};
+use crate::features::lockstep::program::{self as lockstep, DaemonReport, Holder};
 use crate::simulation::node;
 use crate::transport::simulated::{Simulated, World};
 
@@ -181,6 +181,7 @@ fn has_fenced_other(world: &World, name: &str) -> bool {
 /// Whether the node's daemon reports both replicas as current.
 fn reports_both(world: &World, name: &str) -> bool {
     let state = cib_of(world, name).and_then(|cib| cib.status.get(&node(name)));
-    let report = state.and_then(|state| DaemonReport::parse(state.attributes.get(&lockstep::attribute(VOLUME))?));
-    report.is_some_and(|report| report.current == CurrentReplicas::Both)
+    let report =
+        state.and_then(|state| state.attributes.get(&lockstep::attribute(VOLUME))?.parse::<DaemonReport>().ok());
+    report.is_some_and(|report| report.record.holder == Holder::Both)
 }

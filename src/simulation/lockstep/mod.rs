@@ -209,12 +209,13 @@ fn a_daemon_that_runs_an_older_script_is_restarted_although_the_files_are_up_to_
 }
 
 #[test]
-fn a_node_without_a_brick_gets_only_the_agent_and_never_runs_the_service() {
+fn a_node_without_a_brick_gets_no_daemon_and_never_runs_the_service() {
     let third = [("\nnodes:\n", "\nnodes:\n  node03: {id: 3}\n"), ("plugs: {", "plugs: {node03: vm3, ")];
     let spec = spec_with(&[ON, third[0], third[1], ("{restricted: true, ", "{")]);
     let sim = deploy(&spec);
     assert!(file(&sim, "node03", lockstep::AGENT_FILE).is_some());
-    assert_eq!(file(&sim, "node03", lockstep::SCRIPT_FILE), None);
+    assert!(file(&sim, "node03", lockstep::SCRIPT_FILE).is_some());
+    assert_eq!(file(&sim, "node03", &lockstep::unit_file("data00")), None);
     assert_blocked(&plan(&sim, &spec, Some(Request::Relocate(node("service01"), node("node03")))), "has no brick");
 }
 

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use super::runtime;
+use super::runtime::Runtime;
 use crate::model::Command;
 
 pub(crate) const UNITS: &str = "/etc/systemd/system/";
@@ -32,23 +32,29 @@ pub(crate) struct OwnFile {
     pub(crate) path: &'static str,
     pub(crate) text: &'static str,
     is_executable: bool,
+    /// The launcher that it runs. That comes first, because an older one may lack the command.
+    pub(crate) launcher: Option<&'static str>,
 }
 
 impl OwnFile {
     pub(crate) const fn program(path: &'static str, text: &'static str) -> Self {
-        Self { path, text, is_executable: true }
+        Self { path, text, is_executable: true, launcher: None }
     }
 
     pub(crate) const fn plain(path: &'static str, text: &'static str) -> Self {
-        Self { path, text, is_executable: false }
+        Self { path, text, is_executable: false, launcher: None }
+    }
+
+    pub(crate) const fn running(self, launcher: &'static str) -> Self {
+        Self { launcher: Some(launcher), ..self }
     }
 
     pub(crate) fn writer(&self) -> fn(&str, &str) -> Command {
         if self.is_executable { super::write_program } else { super::write }
     }
 
-    pub(crate) fn needs_runtime(&self) -> bool {
-        runtime::is_used_by(self.text)
+    pub(crate) fn runtime(&self) -> Option<Runtime> {
+        Runtime::used_by(self.text)
     }
 
     /// Its name, if it is a unit.

@@ -9,6 +9,7 @@ if systemctl is-active --quiet corosync.service; then
 fi
 for unit in bricklayer-join pacemaker corosync-qdevice sbd corosync; do disable "$unit.service"; done
 remove_owned
+prune_runtimes /usr/local/lib/bricklayer/agent
 prune_runtimes /usr/local/lib/bricklayer/python
 if [ "$1" = stop ]; then
   disable glusterd.service

@@ -44,6 +44,7 @@ fn both_packages_hold_the_same_files_with_the_same_permissions() {
     let red_hat = files(r#"rpm -qp --qf '[%{FILEMODES:perms} %{FILENAMES}\n]' "$1" | grep -v ^d"#, &package("rpm"));
     assert_eq!(debian, red_hat);
     assert!(debian.contains(&"-rwxr-xr-x /usr/bin/bricklayer".to_owned()), "{debian:?}");
+    assert!(debian.contains(&"-rwxr-xr-x /usr/lib/bricklayer/bricklayer-agent".to_owned()), "{debian:?}");
     assert!(debian.contains(&"-rw-r--r-- /usr/share/doc/bricklayer/docs/failures.md".to_owned()), "{debian:?}");
     assert!(debian.iter().any(|file| file.ends_with("/notices/crates.txt.gz")), "{debian:?}");
 }

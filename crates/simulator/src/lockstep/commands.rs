@@ -1,10 +1,11 @@
-//! The commands of the lockstep program, as in `daemon.sh`.
+//! The commands of the lockstep program.
 
 use super::state::Holder;
 use super::unit::UNIT_PREFIX;
 use crate::pacemaker::partition;
-use crate::program::{Call, failed, silent};
+use crate::program::{Call, failed, printed, silent};
 use crate::systemd::activation;
+use crate::systemd::state::Active;
 use crate::{NodeName, Output, World};
 
 /// How far `recover` raises the epoch, so that its record wins over any that the lost node has.
@@ -27,6 +28,14 @@ pub fn run_command(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output 
         }
         _ => failed(2, "usage: lockstep recover VOLUME | remove VOLUME\n"),
     }
+}
+
+/// Simulates `query-lockstep-start VOLUME`.
+pub fn query_start(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    let [volume] = call.args else { return failed(2, "query-lockstep-start: VOLUME\n") };
+    let node = &world.nodes[at];
+    let unit = node.lockstep.get(*volume).and_then(|state| node.units.get(&state.setup.unit));
+    if unit.is_some_and(|unit| unit.active == Active::Active) { printed("settled\n") } else { silent() }
 }
 
 fn recover(world: &mut World, at: &NodeName, volume: &str) -> Output {

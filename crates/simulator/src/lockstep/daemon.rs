@@ -1,4 +1,4 @@
-//! The rounds of the lockstep daemon, as in `daemon.sh`.
+//! The rounds of the lockstep daemon.
 
 use lockstep::{Heals, decide};
 

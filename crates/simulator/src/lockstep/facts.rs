@@ -1,4 +1,4 @@
-//! Gathers the facts for the rules from the simulated cluster, as `facts.sh` does on a node.
+//! Gathers the facts for the rules from the simulated cluster, as the daemon does on a node.
 
 use lockstep::{Brick, Current, Facts, Link, Names, Peer, Phase, Step};
 

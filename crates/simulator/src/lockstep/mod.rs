@@ -1,4 +1,4 @@
-//! Simulates the lockstep protocol (`docs/lockstep.md`). Most modules mirror a script in `src/features/lockstep/program`.
+//! Simulates the lockstep protocol (`docs/lockstep.md`). Most modules mirror a part of the daemon in `crates/agent`.
 //!
 //! A daemon gathers facts from its own node and its own CIB, decides with `lockstep::decide`, and acts on the record,
 //! the client and the bricks. Some things are simpler than on real nodes, and only `crates/lockstep-model` covers them:

@@ -1,27 +1,14 @@
 //! The reports that the daemons exchange as node attributes, and how they pass through Pacemaker.
 
-use std::fmt;
-
-use lockstep::{Brick, Peer, Step};
+use lockstep::{Brick, Peer, ReplicaId, Step};
 
 use super::state::{Holder, Record, Run, Setup};
 use crate::pacemaker::cib::state::CibNodeState;
 use crate::pacemaker::partition;
 use crate::{World, corosync};
 
-const BRICKS: [(Brick, &str); 3] = [(Brick::Up, "up"), (Brick::Full, "full"), (Brick::Down, "down")];
-const STEPS: [(Step, &str); 8] = [
-    (Step::Start, "start"),
-    (Step::Naming, "naming"),
-    (Step::Named, "named"),
-    (Step::Closing, "closing"),
-    (Step::Healing, "healing"),
-    (Step::Healed, "healed"),
-    (Step::Cleared, "cleared"),
-    (Step::Synced, "synced"),
-];
-
-/// The default stands in for the report of a peer that is not a member.
+/// A [`lockstep::Report`] with the numbers that a stored simulation has for its runs and replicas. The default stands in
+/// for the report of a peer that is not a member.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[allow(clippy::struct_excessive_bools, reason = "they are the fields of the attribute, one for one")]
 pub struct Report {
@@ -61,15 +48,15 @@ fn peer_state<'a>(world: &'a World, setup: &Setup) -> Option<&'a CibNodeState> {
 }
 
 fn report_in(state: &CibNodeState, setup: &Setup) -> Option<Report> {
-    Report::parse(state.attributes.get(&setup.report_attribute)?)
+    Report::received(&state.attributes.get(&setup.report_attribute)?.parse().ok()?)
 }
 
 /// Writes the report and the gate to the CIB. Returns whether that has changed anything.
 pub fn publish(world: &mut World, setup: &Setup, report: &Report, gate: bool) -> bool {
     let Some(dc) = partition::dc_of(world, &setup.node) else { return false };
-    let gate = if gate { "1" } else { "0" };
+    let (report, gate) = (report.to_send().to_string(), if gate { "1" } else { "0" });
     let is_outdated = |state: &CibNodeState| {
-        state.attributes.get(&setup.report_attribute) != Some(&report.to_string())
+        state.attributes.get(&setup.report_attribute) != Some(&report)
             || state.attributes.get(&setup.gate_attribute).is_none_or(|published| published != gate)
     };
     let published = world.nodes[&dc].pacemaker.cib.as_ref().and_then(|cib| cib.status.get(&setup.node));
@@ -84,7 +71,7 @@ pub fn publish(world: &mut World, setup: &Setup, report: &Report, gate: bool) ->
     daemon.attributes.insert(setup.gate_attribute.clone(), gate.to_owned());
     if let Some(cib) = &mut world.node_mut(&dc).pacemaker.cib {
         let attributes = &mut cib.status.entry(setup.node.clone()).or_default().attributes;
-        attributes.insert(setup.report_attribute.clone(), report.to_string());
+        attributes.insert(setup.report_attribute.clone(), report);
         attributes.insert(setup.gate_attribute.clone(), gate.to_owned());
         cib.record_status_change();
     }
@@ -93,76 +80,54 @@ pub fn publish(world: &mut World, setup: &Setup, report: &Report, gate: bool) ->
 }
 
 impl Report {
-    fn parse(text: &str) -> Option<Self> {
-        let mut fields = text.split(',');
-        let mut next = || fields.next();
-        Some(Self {
-            run: Run::parse(next()?)?,
-            echo: Run::parse(next()?),
-            record: Record {
-                epoch: next()?.parse().ok()?,
-                holder: Holder::parse(next()?)?,
-                since: next()?.parse().ok()?,
-            },
-            brick: value_of(&BRICKS, next()?)?,
-            step: value_of(&STEPS, next()?)?,
-            sealed: next()? == "true",
-            unclean: next()? == "true",
-            asks: next()? == "true",
-            detached: next()? == "true",
-            inherited: next()? == "true",
-            doubts: next()? == "true",
-        })
+    fn received(report: &lockstep::Report) -> Option<Self> {
+        let lockstep::Report { brick, step, sealed, unclean, asks, detached, inherited, doubts, .. } = *report;
+        let holder = match &report.record.holder {
+            lockstep::Holder::None => Holder::None,
+            lockstep::Holder::Both => Holder::Both,
+            lockstep::Holder::Only(ReplicaId { node, id }) => Holder::Only(node.as_str().into(), id.parse().ok()?),
+        };
+        let record = Record { epoch: report.record.epoch, holder, since: report.record.since.try_into().ok()? };
+        let (run, echo) = (Run::received(&report.run)?, report.echo.as_ref().and_then(Run::received));
+        Some(Self { run, echo, record, brick, step, sealed, unclean, asks, detached, inherited, doubts })
+    }
+
+    fn to_send(&self) -> lockstep::Report {
+        let Self { brick, step, sealed, unclean, asks, detached, inherited, doubts, .. } = *self;
+        let holder = match &self.record.holder {
+            Holder::None => lockstep::Holder::None,
+            Holder::Both => lockstep::Holder::Both,
+            Holder::Only(node, id) => lockstep::Holder::Only(ReplicaId { node: node.to_string(), id: id.to_string() }),
+        };
+        let since = self.record.since.try_into().unwrap_or_default();
+        lockstep::Report {
+            run: self.run.to_send(),
+            echo: self.echo.map(Run::to_send),
+            record: lockstep::Record { epoch: self.record.epoch, holder, since },
+            brick,
+            step,
+            sealed,
+            unclean,
+            asks,
+            detached,
+            inherited,
+            doubts,
+            rejects: None,
+            behind: false,
+            indexed: false,
+            untouched: false,
+        }
     }
 }
 
-impl fmt::Display for Report {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { run, echo, record: Record { epoch, holder, since }, sealed, unclean, asks, detached, .. } = self;
-        let echo = echo.map_or_else(|| "-".to_owned(), |run| run.to_string());
-        let (brick, step) = (name_of(&BRICKS, &self.brick), name_of(&STEPS, &self.step));
-        write!(f, "{run},{echo},{epoch},{holder},{since},{brick},{step},")?;
-        write!(f, "{sealed},{unclean},{asks},{detached},{},{},-", self.inherited, self.doubts)
-    }
-}
-
-fn value_of<T: Copy>(names: &[(T, &str)], name: &str) -> Option<T> {
-    names.iter().find(|(_, known)| *known == name).map(|(value, _)| *value)
-}
-
-fn name_of<T: PartialEq>(names: &[(T, &'static str)], value: &T) -> &'static str {
-    names.iter().find(|(known, _)| known == value).map_or("-", |(_, name)| name)
-}
-
+/// Pacemaker's process ID takes the place of the boot, because a simulated node never reuses one.
 impl Run {
-    fn parse(text: &str) -> Option<Self> {
-        let (replica, pacemaker) = text.split_once('.')?;
-        Some(Self { replica: replica.parse().ok()?, pacemaker: pacemaker.parse().ok()? })
+    fn received(run: &lockstep::Run) -> Option<Self> {
+        let pacemaker = run.to_string().split('.').nth(1)?.parse().ok()?;
+        Some(Self { replica: run.replica().parse().ok()?, pacemaker })
     }
-}
 
-impl fmt::Display for Run {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}.{}", self.replica, self.pacemaker)
-    }
-}
-
-impl Holder {
-    fn parse(text: &str) -> Option<Self> {
-        match text {
-            "both" => Some(Self::Both),
-            "none" => Some(Self::None),
-            _ => text.split_once('@').and_then(|(node, id)| Some(Self::Only(node.into(), id.parse().ok()?))),
-        }
-    }
-}
-
-impl fmt::Display for Holder {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::None => f.write_str("none"),
-            Self::Both => f.write_str("both"),
-            Self::Only(node, id) => write!(f, "{node}@{id}"),
-        }
+    fn to_send(self) -> lockstep::Run {
+        lockstep::Run::new(&self.replica.to_string(), &self.pacemaker.to_string(), "0", Some(0))
     }
 }

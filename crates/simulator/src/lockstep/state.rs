@@ -1,4 +1,4 @@
-//! The state of the lockstep protocol on one node, as in `state.sh`.
+//! The state of the lockstep protocol on one node.
 
 use lockstep::{Mode, Step};
 use serde::{Deserialize, Serialize};
@@ -109,7 +109,7 @@ pub struct HealStart {
 /// The state that ends with the boot.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[allow(clippy::struct_excessive_bools, reason = "they are independent variables of the script")]
+#[allow(clippy::struct_excessive_bools, reason = "they are independent variables of the daemon")]
 pub struct Volatile {
     pub run: Run,
     pub trusted: bool,

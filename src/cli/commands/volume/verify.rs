@@ -259,12 +259,14 @@ impl VerifyCommand<'_> {
     /// Starts a job, and prints its progress until it has succeeded. Returns `None` at the time limit.
     async fn job(&self, ui: &mut Ui, node: &NodeName, task: &[String]) -> Result<Option<VerifyState>, CliError> {
         let rate = self.args.rate.or(self.volume.verify_schedule().and_then(|it| it.rate)).unwrap_or_default();
+        let install = self.cluster.query(|cx| program::install(cx, node)).await;
+        let install = install.map_err(|(message, hint)| CliError::new(message).hint(hint))?;
         let journal = self.cluster.journal()?;
         let reconciler = self.cluster.reconciler(&journal, TimeLimit::Fixed(Duration::ZERO), self.interrupt.stop());
         let mut commands = DirectCommands::new(&reconciler, &format!("volume/{}/verify", self.name));
         let start = program::start(self.name, self.args.quick, rate, task);
         let started = async {
-            for command in &program::install() {
+            for command in &install {
                 commands.run(node, command).await?;
             }
             commands.run(node, &start).await

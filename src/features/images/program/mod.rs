@@ -8,7 +8,7 @@ use crate::desired::resources::mount::IMAGE_PROGRAM;
 use crate::desired::sections::images::ImageSize;
 use crate::model::{AbsPath, Command, Output, Program, Query, ReadError, Script, VolumeName, script};
 use crate::tools::node::installation::{Installation, OwnFile};
-use crate::tools::node::runtime::launcher;
+use crate::tools::node::runtime::{agent_launcher, resource_agent};
 use crate::tools::{field, rows, succeeded};
 
 const QUERY_IMAGE: Script = script!("query-image", "../scripts/sync-flag.sh", "../scripts/query-image.sh");
@@ -24,8 +24,8 @@ pub(super) const AGENT_FILE: &str = "/usr/lib/ocf/resource.d/bricklayer/image";
 pub(crate) const INSTALLATION: Installation = Installation {
     purpose: "the program and the resource agent for [images](images.md)",
     files: &[
-        OwnFile::program(IMAGE_PROGRAM, launcher!("image")),
-        OwnFile::program(AGENT_FILE, include_str!("agent.sh")),
+        OwnFile::program(IMAGE_PROGRAM, agent_launcher!("image")),
+        OwnFile::program(AGENT_FILE, resource_agent!("image")).running(IMAGE_PROGRAM),
     ],
     units: &["bricklayer-image-*"],
     ..Installation::NOTHING

@@ -11,7 +11,7 @@ use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{PlanContext, systemd_units};
 use crate::plan::files;
-use crate::plan::planner::Assessment;
+use crate::plan::planner::{Assessment, POLL};
 use crate::tools::{node, systemd};
 
 pub(super) fn subject(volume: &VolumeName, node: &NodeName) -> Subject {
@@ -59,13 +59,44 @@ pub(super) fn assess(
         let is_written = daemon.write_unit(gluster, found);
         daemon.run(is_written, &start_conditions, found);
     }
+    // A request has only the steps of one node.
+    if cx.intent.request.is_none() {
+        order_restarts(cx, name, [&first.node, &second.node], found);
+    }
+}
+
+/// Restarts one daemon only while the other one works, so that a faulty agent cannot take both. The standby goes first.
+fn order_restarts(cx: &PlanContext<'_>, name: &VolumeName, mut nodes: [&NodeName; 2], found: &mut Assessment) {
+    let position = |found: &Assessment, node, verb| {
+        let subject = subject(name, node);
+        found.steps.iter().position(|step| step.subject == subject && step.verb == verb)
+    };
+    let seen = PacemakerState::observed(cx);
+    let owner = seen.known().zip(desired::service(cx.spec, name)).and_then(|(it, name)| it.state.owner(name.as_str()));
+    nodes.sort_by_key(|node| Some(node.as_str()) != owner);
+    let restart = |(node, peer)| Some((position(found, node, Verb::Restart)?, peer));
+    let Some((last, peer)) = [(nodes[0], nodes[1]), (nodes[1], nodes[0])].into_iter().find_map(restart) else { return };
+    let settled = subject(name, peer).is(SubjectState::UpToDate);
+    if let Some(start) = position(found, peer, Verb::Restart).or_else(|| position(found, peer, Verb::Start)) {
+        found.steps[start].provides.push(settled.clone());
+    } else {
+        match cx.query(peer, &program::has_settled(name.as_str())) {
+            Observed::Known(has_settled) if !*has_settled => {
+                let summary = Sentence::new("the heartbeat of the lockstep daemon").of_volume(name).on(peer);
+                found.add_step(Step::wait(&subject(name, peer), Verb::Settle, summary, POLL).provides(settled.clone()));
+            }
+            // A node that is lost or drained must not keep the other one from its upgrade.
+            _ => return,
+        }
+    }
+    found.steps[last].requires.push(settled);
 }
 
 /// Only the installed daemon can control a mount from before the switch to lockstep, so it stays for as long as that.
 pub(super) fn keep_for_old_mount(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume, found: &mut Assessment) {
     let seen = PacemakerState::observed(cx);
     let record = seen.known().map(|pacemaker| ReplicaRecord::of(pacemaker, name, volume));
-    let has_old_mount = record.is_some_and(|it| it.reports.values().flatten().any(|it| it.has_inherited_client));
+    let has_old_mount = record.is_some_and(|it| it.reports.values().flatten().any(|it| it.inherited));
     let Some(service) = desired::service(cx.spec, name).filter(|_| has_old_mount) else { return };
     let because = format!("service {service} mounted volume {name} before it moved to lockstep");
     let hint = format!("run {} first, which interrupts it once", cx.suggest(Next::Restart(service)));
@@ -93,7 +124,7 @@ impl NodeDaemon<'_> {
         }
         let step = files::compare((&path, self.node), &seen, &self.unit.text(), node::write, found);
         let is_written = step.is_some();
-        // The unit reports the version of the script, so the script comes first.
+        // The unit reports the version of the launcher, so the launcher comes first.
         found.steps.extend(step.map(|step| step.requires(conditions::file_written(SCRIPT_FILE, self.node))));
         is_written
     }
@@ -104,7 +135,7 @@ impl NodeDaemon<'_> {
         installed(self.cx, self.name, self.node).into_iter().fold(step, Step::requires)
     }
 
-    /// Starts the daemon, or restarts it if it runs with another script or unit.
+    /// Starts the daemon, or restarts it if it runs with another agent or unit.
     fn run(&self, is_written: bool, start_conditions: &[Condition], found: &mut Assessment) {
         let (name, running) = (program::unit_name(self.name.as_str()), running(self.name, self.node));
         let version = self.cx.query(self.node, &program::started_version(self.name.as_str()));

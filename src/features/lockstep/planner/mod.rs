@@ -10,7 +10,7 @@ mod removal;
 mod switch;
 
 use super::program;
-use crate::desired::{Service, Spec, conditions, lockstep as desired};
+use crate::desired::{Service, Spec, lockstep as desired};
 use crate::model::Condition;
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
@@ -25,10 +25,7 @@ pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     }
     // Pacemaker probes the mount on every node.
     for name in cx.spec.nodes.keys() {
-        program::AGENT.assess(cx, name, found);
-        if desired::volumes_on(cx.spec, name).next().is_some() {
-            program::DAEMON.assess(cx, name, found);
-        }
+        program::INSTALLATION.assess_files(cx, name, found);
     }
     let gluster = GlusterState::observed(cx);
     for (name, volume) in desired::volumes(cx.spec) {
@@ -46,7 +43,7 @@ pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
 pub(super) fn requirements(spec: &Spec, service: &Service) -> Vec<Condition> {
     let mut required = Vec::new();
     for (name, volume) in desired::volumes_of(spec, service) {
-        required.extend(spec.nodes.keys().map(|node| conditions::file_written(program::AGENT_FILE, node)));
+        required.extend(spec.nodes.keys().flat_map(|node| program::INSTALLATION.written(node)));
         required.push(desired::options_set(name));
         required.extend(desired::nodes(volume).map(|node| daemon::running(name, node)));
     }

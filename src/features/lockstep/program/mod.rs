@@ -4,62 +4,29 @@
 //! are current, lets the local client continue alone once that is safe, and resyncs an outdated replica.
 
 mod disk;
-mod report;
 pub mod switch;
 mod vitals;
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
-use std::sync::LazyLock;
 
 use sha2::{Digest, Sha256};
 
 use crate::model::{Command, Program, Query};
 use crate::tools::node::installation::{Installation, OwnFile};
-use crate::tools::node::runtime;
+use crate::tools::node::runtime::{agent_launcher, resource_agent};
 use crate::tools::{MARK, gluster_options, node};
 
 pub use crate::desired::lockstep::{AGENT_FILE, OPTIONS, SCRIPT_FILE, unit_file, unit_name};
 pub use disk::{DiskEvent, DiskHealth};
-pub use report::{CurrentReplicas, DaemonReport};
-pub use vitals::vitals;
+pub use lockstep::{Brick as BrickState, Holder, Report as DaemonReport};
+pub use vitals::{has_settled, vitals};
 
-pub const SCRIPT: &str = concat!(
-    include_str!("../../../tools/gluster/brick.sh"),
-    include_str!("rules.sh"),
-    include_str!("state.sh"),
-    include_str!("pace.sh"),
-    include_str!("client.sh"),
-    include_str!("firewall.sh"),
-    include_str!("pause.sh"),
-    "runtime=",
-    runtime::version_folder!(),
-    "\n",
-    include_str!("jobs.sh"),
-    include_str!("generation.sh"),
-    include_str!("checkpoint.sh"),
-    include_str!("clean-stop.sh"),
-    include_str!("ballast.sh"),
-    include_str!("disk.sh"),
-    include_str!("repairs.sh"),
-    include_str!("indexed.sh"),
-    include_str!("guest.sh"),
-    include_str!("trial.sh"),
-    include_str!("healer.sh"),
-    include_str!("peer.sh"),
-    include_str!("witness.sh"),
-    include_str!("links.sh"),
-    include_str!("facts.sh"),
-    include_str!("actions.sh"),
-    include_str!("publish.sh"),
-    include_str!("rest.sh"),
-    include_str!("daemon.sh")
-);
+/// It names the version of the agent.
+pub const LAUNCHER: &str = agent_launcher!("lockstep");
 
-pub const AGENT_SCRIPT: &str = include_str!("mount.sh");
-
-pub(crate) const AGENT: OwnFile = OwnFile::program(AGENT_FILE, AGENT_SCRIPT);
-pub(crate) const DAEMON: OwnFile = OwnFile::program(SCRIPT_FILE, SCRIPT);
+const AGENT: OwnFile = OwnFile::program(AGENT_FILE, resource_agent!("lockstep")).running(SCRIPT_FILE);
+const DAEMON: OwnFile = OwnFile::program(SCRIPT_FILE, LAUNCHER);
 pub(crate) const INSTALLATION: Installation = Installation {
     purpose: "the daemon and the resource agent of a volume in [lockstep](lockstep.md). The daemon also keeps an \
               nftables table, a control group and a volfile for the service's client.",
@@ -134,12 +101,11 @@ impl DaemonUnit<'_> {
         )
     }
 
-    /// A digest of the script and the unit. The unit saves it at each start, so that a later run finds an outdated
+    /// A digest of the launcher and the unit. The unit saves it at each start, so that a later run finds an outdated
     /// daemon even if the run that replaced the files was interrupted.
     #[must_use]
     pub fn version(&self) -> String {
-        static OF_SCRIPT: LazyLock<Sha256> = LazyLock::new(|| Sha256::new_with_prefix(SCRIPT));
-        let digest = OF_SCRIPT.clone().chain_update(self.text_with("")).finalize();
+        let digest = Sha256::new_with_prefix(LAUNCHER).chain_update(self.text_with("")).finalize();
         digest.iter().take(8).fold(String::new(), |mut hex, byte| {
             let _ = write!(hex, "{byte:02x}");
             hex

@@ -5,6 +5,7 @@ use crate::model::{Command, NodeName, Output, Program, Query, ReadError, ResyncP
 use crate::tools::{field, succeeded};
 
 const QUERY_LOCKSTEP_DAEMON: Script = script!("query-lockstep-daemon", "query-daemon.sh");
+const QUERY_LOCKSTEP_START: Script = script!("query-lockstep-start", "query-start.sh");
 /// The rate of a phase that has run for fewer seconds predicts too little.
 const SHORTEST_SAMPLE: u64 = 5;
 
@@ -54,6 +55,13 @@ pub fn vitals(volume: &str) -> Query<Vitals> {
         })
     }
     Query { command: Command::reads(Program::Script(QUERY_LOCKSTEP_DAEMON), [volume]), read }
+}
+
+/// Whether the daemon has worked for a moment since its last start.
+#[must_use]
+pub fn has_settled(volume: &str) -> Query<bool> {
+    let read = |output: &Output| succeeded(output, "coreutils").map(|_| output.stdout.trim() == "settled");
+    Query { command: Command::reads(Program::Script(QUERY_LOCKSTEP_START), [volume]), read }
 }
 
 #[cfg(test)]

@@ -7,6 +7,9 @@ use std::path::PathBuf;
 use std::thread::sleep;
 use std::time::Duration;
 
+use bricklayer::lockstep_program::LAUNCHER;
+use bricklayer::model::{AGENT_VERSION, EMBEDDED_AGENT};
+
 use crate::lab::functional::backups::{BackedUp, SCHEDULED_WITHIN, text_of};
 use crate::lab::harness::{Client, FinishedCommand, Lab, Release, TUNED_SPEC, now, report};
 use crate::lab::timing::failover::{MAX_OUTAGE, NODES, SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered};
@@ -118,14 +121,12 @@ fn a_daemon_of_a_release_resyncs_with_a_new_one_in_both_directions() {
     let lab = Lab::up(&NODES);
     let spec = lab.spec_from(&in_release(&format!("specs/{}", Cluster::SPEC)), &[]);
     lab.run(&["admin", &in_release("target/debug/bricklayer"), "apply", "--yes", &spec]).exits(0);
-    let script = PathBuf::from(lab.path("lockstep"));
-    std::fs::write(&script, bricklayer::lockstep_program::SCRIPT).expect("the lab has a folder");
-    lab.copy("node01", &script, "/root");
-    let package = PathBuf::from(lab.path("package.tar"));
-    lab.run(&["admin", "tar", "-cf", &lab.path("package.tar"), "-C", env!("CARGO_MANIFEST_DIR"), "node"]).exits(0);
-    lab.copy("node01", &package, "/root");
-    let unpack = r#"eval "$(grep ^runtime= lockstep)"; mkdir -p $runtime; tar -xf package.tar -C $runtime"#;
-    lab.sh("node01", &format!("cd /root; {unpack} --strip-components=1"));
+    for (name, contents) in [("lockstep", LAUNCHER.as_bytes()), ("bricklayer-agent", EMBEDDED_AGENT)] {
+        let file = PathBuf::from(lab.path(name));
+        std::fs::write(&file, contents).expect("the lab has a folder");
+        lab.copy("node01", &file, "/root");
+    }
+    lab.sh("node01", &format!("install -D -t /usr/local/lib/bricklayer/agent/{AGENT_VERSION} /root/bricklayer-agent"));
     lab.sh("node01", "install /root/lockstep /usr/local/lib/bricklayer && sync -f /usr/local");
     lab.sh("node01", "systemctl restart bricklayer-lockstep-data00");
 
