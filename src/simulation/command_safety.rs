@@ -9,7 +9,7 @@ use crate::transport::simulated::{Active, Directory, Machine, World};
 
 const SAFE_PROGRAMS: &[&str] = &[
     "install-packages",
-    "install-agent",
+    "install-node-agent",
     "install-runtime",
     // It refuses to run on a node that is already in a pool.
     "adopt-peer",

@@ -171,8 +171,8 @@ const SCRIPTS_WITHOUT_STEPS: &[&str] = &[
     // Their arguments change with each version. `tests/scripts` tests them, and each `apply` in the lab runs them.
     "install-runtime",
     "query-runtime",
-    "install-agent",
-    "query-agent",
+    "install-node-agent",
+    "query-node-agent",
     // It depends on the time. `tests/scripts` tests it, and `tests/soak/upgrade` runs it.
     "query-lockstep-start",
     // A simulated cluster has no speed. The lab's test of `bench` runs these.

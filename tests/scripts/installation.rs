@@ -26,8 +26,8 @@ fn the_agent_is_installed_repaired_and_replaces_the_versions_that_nothing_names(
     running.lock_shared().unwrap();
     let (folder, input) = (node.path(&format!("lib/agent/{AGENT_VERSION}")), agent_input(EMBEDDED_AGENT));
     let agent = format!("{folder}/bricklayer-agent");
-    let install = || node.status(catalog::script("install-agent"), &[&folder], &input);
-    let state = || node.stdout(catalog::script("query-agent"), &[&folder]);
+    let install = || node.status(catalog::script("install-node-agent"), &[&folder], &input);
+    let state = || node.stdout(catalog::script("query-node-agent"), &[&folder]);
     let damages: [fn(&str); 4] = [
         |_| (),
         |agent| fs::write(agent, vec![0; EMBEDDED_AGENT.len()]).unwrap(),
@@ -56,7 +56,7 @@ fn an_agent_that_is_cut_off_does_not_run_or_has_another_version_is_not_installed
         (&agent_input(b"#!/bin/sh\nexit 1"), 1, "does not run on this node"),
         (&agent_input(b"#!/bin/sh\necho 2b"), 1, "has the version 2b instead of 1a"),
     ] {
-        let output = node.run(catalog::script("install-agent"), &[&node.path("lib/agent/1a")], input);
+        let output = node.run(catalog::script("install-node-agent"), &[&node.path("lib/agent/1a")], input);
         assert!(output.status.code() == Some(status) && stderr(&output).contains(message), "{}", stderr(&output));
         assert!(names_in(&node.path("lib/agent")).is_empty());
     }

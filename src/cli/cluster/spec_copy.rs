@@ -6,9 +6,10 @@ use std::path::{Path, PathBuf};
 
 use crate::cli::on_node;
 use crate::desired::{Spec, TransportSpec};
-use crate::model::{BUILD, CONTROLS_FOLDER, NamedAgent, NodeBinary, Processor, SpecCopy, VersionName, hash};
+use crate::model::{
+    AGENT_VERSION, BUILD, CONTROLS_FOLDER, NamedAgent, NodeBinary, Processor, SpecCopy, VersionName, hash,
+};
 use crate::report;
-use crate::tools::node::runtime;
 use crate::view::{TextStyle, runbook};
 
 pub(super) fn of(spec: &Spec, file: &Path, state_folder: &Path) -> SpecCopy {
@@ -62,7 +63,7 @@ fn own_binary() -> NodeBinary {
 /// The spec can come from a node, which must not get other files of the operator in this way.
 fn named_binary(path: &Path) -> io::Result<NodeBinary> {
     let (machine, bytes) = (machine(path)?, fs::read(path)?);
-    if !bytes.windows(CONTROLS_FOLDER.len()).any(|it| it == CONTROLS_FOLDER.as_bytes()) {
+    if !contains(&bytes, CONTROLS_FOLDER) {
         return Err(io::Error::new(io::ErrorKind::InvalidData, "it is not a bricklayer that can run on a node"));
     }
     Ok(NodeBinary::File { path: path.to_owned(), id: hash(&bytes)[..16].to_owned(), machine })
@@ -70,9 +71,18 @@ fn named_binary(path: &Path) -> io::Result<NodeBinary> {
 
 /// Like [`named_binary`], it accepts no other file.
 fn named_agent(path: &Path) -> io::Result<Processor> {
-    let processor = Processor(machine(path)?);
-    runtime::check_agent(&fs::read(path)?).map_err(io::Error::other)?;
+    let (processor, bytes) = (Processor(machine(path)?), fs::read(path)?);
+    if contains(&bytes, CONTROLS_FOLDER) {
+        return Err(io::Error::other("it is bricklayer itself, not its agent"));
+    }
+    if !contains(&bytes, AGENT_VERSION) {
+        return Err(io::Error::other("it is not the agent of this build of bricklayer"));
+    }
     Ok(processor)
+}
+
+fn contains(program: &[u8], text: &str) -> bool {
+    program.windows(text.len()).any(|it| it == text.as_bytes())
 }
 
 /// The processor of a program, from its ELF header.
@@ -88,7 +98,7 @@ pub(super) fn machine(path: &Path) -> io::Result<Option<&'static str>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{AGENT_VERSION, EMBEDDED_AGENT};
+    use crate::model::EMBEDDED_AGENT;
 
     #[test]
     fn only_a_build_of_bricklayer_can_be_named_as_the_binary() {

@@ -106,7 +106,7 @@ fn a_named_build_goes_to_the_node_with_its_processor() {
     cluster.copy.agents.push(named("other", Ok(Processor(Some(OTHER)))));
     let plan = cluster.plan();
     let inputs = plan.steps.iter().filter_map(|it| match &it.step.work {
-        Work::Run(run) if run.command.program.name() == "install-agent" => Some(run.command.stdin.clone()),
+        Work::Run(run) if run.command.program.name() == "install-node-agent" => Some(run.command.stdin.clone()),
         _ => None,
     });
     assert_eq!(inputs.collect::<Vec<_>>(), [Stdin::Nothing, Stdin::Agent { path: Some("other".into()) }]);

@@ -4,12 +4,12 @@
 //! mixes two, and replacing that one file upgrades it.
 
 use super::succeeded;
-use crate::model::{AGENT_VERSION, Command, Output, Program, Query, ReadError, Script, Stdin, script};
+use crate::model::{Command, Output, Program, Query, ReadError, Script, Stdin, script};
 
 const INSTALL: Script = script!("install-runtime", "runtimes.sh", "install-runtime.sh");
 const QUERY: Script = script!("query-runtime", "runtimes.sh", "query-runtime.sh");
-const INSTALL_AGENT: Script = script!("install-agent", "runtimes.sh", "install-agent.sh");
-const QUERY_AGENT: Script = script!("query-agent", "runtimes.sh", "query-agent.sh");
+const INSTALL_AGENT: Script = script!("install-node-agent", "runtimes.sh", "install-node-agent.sh");
+const QUERY_AGENT: Script = script!("query-node-agent", "runtimes.sh", "query-node-agent.sh");
 
 /// The processor that a simulated node reports. It runs no program, so it needs no build of the agent.
 pub const SIMULATED_MACHINE: &str = "simulated";
@@ -151,16 +151,4 @@ pub fn install_python() -> Command {
 #[must_use]
 pub fn install_agent(build: Stdin) -> Command {
     Command { stdin: build, ..Command::changes(Program::Script(INSTALL_AGENT), [agent_folder!()]) }
-}
-
-/// Checks that `program` is a build of this version of the agent.
-pub(crate) fn check_agent(program: &[u8]) -> Result<(), &'static str> {
-    let text = String::from_utf8_lossy(program);
-    if text.contains(agent_launcher!("lockstep")) {
-        Err("it is bricklayer itself, not its agent")
-    } else if text.contains(AGENT_VERSION) {
-        Ok(())
-    } else {
-        Err("it is not the agent of this build of bricklayer")
-    }
 }

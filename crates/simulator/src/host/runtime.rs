@@ -30,18 +30,18 @@ pub fn install(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     silent()
 }
 
-/// Simulates `query-agent FOLDER`.
+/// Simulates `query-node-agent FOLDER`.
 pub fn query_agent(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
-    let [folder] = call.args else { return failed(2, "query-agent: FOLDER\n") };
+    let [folder] = call.args else { return failed(2, "query-node-agent: FOLDER\n") };
     let files = &world.nodes[at].files;
     let machine = files.get(MACHINE).map_or("simulated", |it| it.text.trim());
     let is_complete = files.get(&[folder, AGENT].concat()).is_some_and(|it| it.text == *folder);
     printed(format!("machine\t{machine}\n{}", if is_complete { "complete\n" } else { "" }))
 }
 
-/// Simulates `install-agent FOLDER`.
+/// Simulates `install-node-agent FOLDER`.
 pub fn install_agent(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
-    let [folder] = call.args else { return failed(2, "install-agent: FOLDER\n") };
+    let [folder] = call.args else { return failed(2, "install-node-agent: FOLDER\n") };
     let node = world.node_mut(at);
     prune_versions(node, AGENT);
     node.files.insert([folder, AGENT].concat(), File::new(folder, "755"));

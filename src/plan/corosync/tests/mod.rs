@@ -146,7 +146,7 @@ impl FakeNode {
                 Some(text) => says(text.to_owned()),
                 None => fails(1, "cat: No such file or directory"),
             },
-            ("query-agent" | "query-runtime", [_]) => says("complete\n".to_owned()),
+            ("query-node-agent" | "query-runtime", [_]) => says("complete\n".to_owned()),
             ("query-authkey", []) => {
                 says(self.key.map_or_else(|| "-\t-\t-\n".to_owned(), |digest| format!("{digest}\t400\troot:root\n")))
             }

@@ -1,5 +1,5 @@
-# install-agent FOLDER: installs the agent from standard input, which has a line with its SHA-256, and then the program
-# in Base64. The name of FOLDER is its version.
+# install-node-agent FOLDER: installs the agent from standard input, which has a line with its SHA-256, and then the
+# program in Base64. The name of FOLDER is its version.
 set -eu
 umask 022
 if [ "$(agent_state "$1")" = complete ]; then exit; fi
