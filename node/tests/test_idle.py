@@ -1,4 +1,4 @@
-"""Tests what keeps an idle node quiet: the shared query of the CIB, the sentinel, and the forked probes."""
+"""Tests what keeps an idle node quiet: the shared query of the CIB, and the forked probes."""
 
 import os
 import signal
@@ -13,7 +13,6 @@ from unittest.mock import Mock, patch
 
 from bricklayer_node import cib
 from bricklayer_node.commands import within
-from bricklayer_node.resync import sentinel
 from bricklayer_node.supervisor import checks
 from bricklayer_node.supervisor.prober import Prober
 from bricklayer_node.supervisor.probes import Check
@@ -60,55 +59,6 @@ class SharedQuery(InFolder):
         Path("7/comm").write_text("another\n")
         self.query.return_value = None
         self.assertIsNone(cib.cib_checksum())
-
-
-class Sentinel(InFolder):
-    def test_each_fault_changes_a_sign(self):
-        index = Path("brick/.glusterfs/indices/xattrop")
-        for folder in (index, Path("defects")):
-            folder.mkdir(parents=True)
-        child = subprocess.Popen(["sleep", "60"])
-        self.addCleanup(child.wait)
-        self.addCleanup(child.kill)
-        checksum = Mock(return_value=1)
-        self.replace(sentinel, cib_checksum=checksum, network=Mock(), firewall=Mock())
-        signs = list(sentinel.list_signs("vol", ".", "off", str(child.pid), "brick"))
-        # The mounts of this machine can change at any time.
-        signs = [it for it in signs if getattr(it, "args", ()) != ("/proc/mounts",)]
-        faults = {
-            "a change of the CIB": lambda: setattr(checksum, "return_value", 2),
-            "a client": lambda: Path("cgroup.procs").write_text("5\n"),
-            "its end": lambda: Path("cgroup.procs").write_text(""),
-            "a guest": lambda: Path("guests").write_text("5 6\n"),
-            "a second guest": lambda: Path("guests").write_text("5 6\n7 8\n"),
-            "a defect": Path("defects/other").touch,
-            "a suspicion": Path("suspect").touch,
-            "a mark": (index / "0b2f").touch,
-            "a lost disk": lambda: Path("brick/.glusterfs").rename("brick/gone"),
-            "a stopped brick": lambda: child.send_signal(signal.SIGSTOP),
-        }
-        for name, cause in faults.items():
-            before = list(map(sentinel.poll, signs))
-            Path("state.new").touch()
-            self.assertEqual(list(map(sentinel.poll, signs)), before)
-            cause()
-            self.assertTrue(within(30, lambda before=before: list(map(sentinel.poll, signs)) != before), name)
-
-    def test_only_an_idle_daemon_gets_signals_and_heartbeats(self):
-        stopped = Mock(return_value=False)
-        self.replace(sentinel, uptime_ms=lambda: 5000, is_stopped=stopped)
-        watcher = sentinel.Sentinel([iter(range(9)).__next__])
-        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd, patch.dict(os.environ, NOTIFY_SOCKET="s"):
-            systemd.bind("s")
-            cases = [("", False, 0), ("4000", False, 0), ("6000", True, 0), ("6000", False, 1)]
-            for until, is_stopped, signals in cases:
-                Path("idle").write_text(until)
-                stopped.return_value = is_stopped
-                with patch.object(os, "kill") as kill:
-                    watcher.poll_all()
-                self.assertEqual((kill.call_count, Path("heartbeat").exists()), (signals, bool(signals)))
-            self.assertEqual((Path("heartbeat").read_text(), systemd.recv(99)), ("5\n", b"WATCHDOG=1"))
-        self.assertEqual(Path("sentinel").read_text().split(), [str(os.getpid()), "4", "5000"])
 
 
 class Supervisor(InFolder):

@@ -5,7 +5,7 @@
 use crate::keeper::Keeper;
 use crate::side::Side;
 
-/// What the scripts do for checkpoints, clean stops and damaged disks, outside the rules. A test can leave one out.
+/// What the daemon does for checkpoints, clean stops and damaged disks, outside the rules. A test can leave one out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Safeguard {
     SyncBeforeConfirmation,

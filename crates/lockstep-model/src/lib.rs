@@ -1,9 +1,9 @@
 //! The model check of the lockstep protocol (docs/lockstep.md).
 //!
-//! It visits every state that two nodes can reach. It does not restate the rules: it calls `lockstep::decide`, and
-//! checks that the shipped `rules.sh` decides alike in each state. It does restate the facts (`facts.rs`), the actions
+//! It visits every state that two nodes can reach. It does not restate the rules: like the daemon, it
+//! calls `lockstep::decide`. It does restate the facts (`facts.rs`), the actions
 //! (`daemon.rs`), the checkpoints (`checkpoint.rs`, `contents.rs`) and the repairs (`damage.rs`), so change them together
-//! with their scripts. The search is its own, because liveness under fairness needs the cycles of the graph.
+//! with `crates/agent/src/daemon`. The search is its own, because liveness under fairness needs the cycles of the graph.
 //!
 //! # What it checks
 //!
@@ -95,7 +95,6 @@ mod model;
 mod pacemaker;
 mod properties;
 mod scenario;
-mod script;
 mod search;
 mod side;
 mod state;
@@ -107,6 +106,5 @@ pub use daemon::Operation;
 pub use event::Event;
 pub use model::Model;
 pub use scenario::Scenario;
-pub use script::Script;
 pub use search::{check, check_safety};
 pub use trace::Counterexample;

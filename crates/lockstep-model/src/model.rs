@@ -1,14 +1,10 @@
 //! Puts the parts of the model together: all transitions from a state.
 
-use std::collections::HashSet;
-
 use lockstep::{Action, Decision, Facts};
 
 use crate::contents::Safeguard;
 use crate::daemon::{self, Omission, Operation};
 use crate::event::{Event, Successors, Transition};
-use crate::hash::FastHash;
-use crate::script::Script;
 use crate::state::{Life, Mode, SIDES, Side, State};
 use crate::{checkpoint, client, damage, facts, faults, healer, pacemaker};
 
@@ -20,16 +16,10 @@ pub struct Model {
 }
 
 impl Model {
-    /// Uses the shipped rules, and checks that their script decides alike.
+    /// Uses the rules that the daemon calls.
     #[must_use]
     pub fn shipped() -> Self {
-        let (mut script, mut checked) = (Script::start(), HashSet::<_, FastHash>::default());
-        Self::with_rules(move |facts| {
-            if checked.insert(*facts) {
-                script.assert_agrees(facts);
-            }
-            lockstep::decide(facts)
-        })
+        Self::with_rules(lockstep::decide)
     }
 
     /// Uses other rules, to show the harm of a change.

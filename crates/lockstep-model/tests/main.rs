@@ -5,5 +5,4 @@ mod damage;
 mod images;
 mod mutations;
 mod protocol;
-mod script;
 mod weaker_rules;

@@ -1,5 +1,7 @@
 //! Tests that a resync in lockstep reads little, ends under load, and continues after an interruption.
 
+use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::thread::sleep;
 use std::time::Duration;
 
@@ -122,27 +124,22 @@ fn a_change_of_the_cib_wakes_an_idle_daemon() {
     }
 }
 
-/// Takes the lock of a file on this node's brick and keeps it. The lock of a client has the length 0.
-const KEEP_LOCK: &str = r#"
-import os, signal, socket, sys, uuid
-from bricklayer_node.gluster import brick, volfile
-from bricklayer_node.resync.replica import Replica
-brick.OWN_LOCK_LENGTH = int(sys.argv[2])
-graph = open("/var/lib/glusterd/vols/data00/trusted-data00.tcp-fuse.vol").read()
-replica = Replica(volfile.replica_sets(graph, socket.gethostname() + "m")[0])
-with replica.data_locked(uuid.UUID(bytes=os.getxattr(sys.argv[1], "trusted.gfid"))):
-    open("/run/locked", "w")
-    signal.pause()
-"#;
+/// Builds the program that takes the lock of a file on a brick, and keeps it.
+fn lock_keeper() -> PathBuf {
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.args(["build", "--locked", "--quiet", "--package", "bricklayer-brick", "--example", "keep-lock"]);
+    assert!(cargo.status().expect("Cargo runs").success());
+    Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("debug/examples/keep-lock")
+}
 
 /// Changes a file while `stale` is away, and locks it on `current`. It is too large for a copy before the pause.
-fn lock_changed_file(cluster: &Cluster, [current, stale]: [&str; 2], lock_length: i64) {
+fn lock_changed_file(cluster: &Cluster, [current, stale]: [&str; 2], like: &str) {
     let lab = &cluster.lab;
     Fault::LinkDown("storage").cause(lab, stale);
     cluster.wait_for_record(current, current);
     lab.sh(current, "rm -f /run/locked && dd if=/dev/urandom of=/gldata00/locked bs=2M count=1 conv=notrunc,fsync");
-    let python = "-E PYTHONPATH=$(sed -n s/^runtime=//p /usr/local/lib/bricklayer/lockstep) python3 -B";
-    lab.sh(current, &format!("systemd-run -u holder {python} -c '{KEEP_LOCK}' /glvol00/brick/locked {lock_length}"));
+    lab.copy(current, &lock_keeper(), "/root");
+    lab.sh(current, &format!("systemd-run -u holder /root/keep-lock data00 {current}m locked {like}"));
     lab.wait_until(current, "test -e /run/locked");
     Fault::LinkDown("storage").repair(lab, stale);
 }
@@ -155,7 +152,7 @@ fn the_pause_releases_a_leaked_lock() {
     for release in [Release::Bookworm, Release::Trixie] {
         let cluster = Cluster::deploy_on(Lab::up_with(release, &NODES));
         let (client, (active, standby)) = (cluster.start_client(), cluster.active_and_standby());
-        lock_changed_file(&cluster, [active, standby], 0);
+        lock_changed_file(&cluster, [active, standby], "client");
         cluster.wait_until_resynced();
         cluster.lab.sh(active, &format!("{DAEMON_LOG} | grep 'released a lock' && systemctl stop holder"));
         cluster.assert_undisturbed(client);
@@ -168,7 +165,7 @@ fn the_pause_releases_a_leaked_lock() {
 fn a_healer_that_gets_no_lock_begins_again_and_status_says_why() {
     let cluster = Cluster::deploy();
     let (client, (active, standby)) = (cluster.start_client(), cluster.active_and_standby());
-    lock_changed_file(&cluster, [active, standby], i64::MAX);
+    lock_changed_file(&cluster, [active, standby], "repair");
     cluster.wait_until(active, &format!("{DAEMON_LOG} | sed '1,/did not release/d' | grep ' heal: '"));
     sleep(Duration::from_secs(10));
     await_status(&cluster, 2, "did not release the file");

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use lockstep::{Action, Compares, Current, Decision, Facts, Holder, Mode, OrDash, Phase, Record, ReplicaId, Report, Step};
+use lockstep::{
+    Action, Compares, Current, Decision, Facts, Holder, Mode, OrDash, Phase, Record, ReplicaId, Report, Step,
+};
 
 use super::host::{Effect, Host};
 use super::node::Node;
@@ -61,7 +63,9 @@ impl<H: Host> Node<H> {
             Action::Yield => self.hand_to(now.peer_replica(&self.setup.peer), next_epoch, facts),
             Action::Claim => self.hand_to(self.replica().cloned(), next_epoch, facts),
             Action::Begin => self.write_record(facts.peer_epoch + 1, Holder::Both, None, facts.client),
-            Action::Release => self.end_resync().and_then(|()| self.write_record(facts.epoch + 1, Holder::Both, None, facts.client)),
+            Action::Release => {
+                self.end_resync().and_then(|()| self.write_record(facts.epoch + 1, Holder::Both, None, facts.client))
+            }
             Action::Adopt => self.adopt(now.report()?.record.clone(), facts),
             Action::Reopen => self.reopen(facts),
             // Pacemaker reports the result, as the fact `peer`.
@@ -136,7 +140,8 @@ impl<H: Host> Node<H> {
     /// The count is 1 only while the client cannot reach the stale brick. Its requests to that brick fail only afterwards,
     /// so that none of them fails as a whole.
     fn go_alone(&mut self, current: Current) -> Result<()> {
-        self.state.reads_from = Some(if current == Current::Me { &self.setup.host } else { &self.setup.peer_host }.clone());
+        self.state.reads_from =
+            Some(if current == Current::Me { &self.setup.host } else { &self.setup.peer_host }.clone());
         self.set_reach(Reach::Held, current)?;
         self.set_count(1)?;
         self.set_reach(Reach::Current, current)?;
@@ -247,7 +252,10 @@ impl<H: Host> Node<H> {
         if !decision.finds_locks {
             self.notes.remove(&[Note::Locks])?;
         }
-        self.work(Action::Named, [Task::Sync].into_iter().chain(decision.finds_locks.then_some(Task::FindLocks)).collect())?;
+        self.work(
+            Action::Named,
+            [Task::Sync].into_iter().chain(decision.finds_locks.then_some(Task::FindLocks)).collect(),
+        )?;
         self.host.apply(Effect::FinishHealer).map(|()| self.state.step = Step::Named)
     }
 

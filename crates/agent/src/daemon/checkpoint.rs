@@ -12,7 +12,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use lockstep::{Checkpoint, OrDash, ReplicaId};
-use rustix::time::{Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec, timerfd_create, timerfd_settime};
+use rustix::time::{
+    Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec, timerfd_create, timerfd_settime,
+};
 use uuid::Uuid;
 
 use super::actions::Situation;
@@ -41,7 +43,14 @@ pub struct Checkpoints {
 
 impl Checkpoints {
     pub fn new(notes: Notes) -> Self {
-        Self { notes, proposal: None, confirmation: None, propose_at: Duration::ZERO, peer_proposal: None, syncing_for: None }
+        Self {
+            notes,
+            proposal: None,
+            confirmation: None,
+            propose_at: Duration::ZERO,
+            peer_proposal: None,
+            syncing_for: None,
+        }
     }
 
     fn read(&self) -> Option<(Scope, String)> {
@@ -56,7 +65,8 @@ impl Checkpoints {
 
     pub fn fact(&self, peer: Option<&ReplicaId>) -> Checkpoint {
         let is_common = |replica| peer.map(ToString::to_string) == Some(replica);
-        self.read().map_or(Checkpoint::None, |it| if is_common(it.1) { Checkpoint::Common } else { Checkpoint::Foreign })
+        self.read()
+            .map_or(Checkpoint::None, |it| if is_common(it.1) { Checkpoint::Common } else { Checkpoint::Foreign })
     }
 
     pub fn scope(&self) -> Scope {
@@ -79,7 +89,8 @@ impl Checkpoints {
         } else if self.notes.has(Note::Reason) {
             return Ok(Scope::without_checkpoint());
         } else {
-            let cause = Some(self.notes.read(Note::Dropped)).filter(|it| !it.is_empty()).unwrap_or("it started".to_owned());
+            let cause =
+                Some(self.notes.read(Note::Dropped)).filter(|it| !it.is_empty()).unwrap_or("it started".to_owned());
             self.notes.write(Note::Reason, format_args!("{} has had no checkpoint since {cause}", setup.node))?;
         }
         if !is_resumable {
@@ -111,7 +122,12 @@ impl Checkpoints {
     }
 
     /// Takes the proposal and the confirmation that the peer has announced.
-    pub fn learn(&mut self, proposal: Option<String>, confirmation: Option<&str>, peer: Option<&ReplicaId>) -> Result<()> {
+    pub fn learn(
+        &mut self,
+        proposal: Option<String>,
+        confirmation: Option<&str>,
+        peer: Option<&ReplicaId>,
+    ) -> Result<()> {
         self.peer_proposal = proposal;
         let own = self.proposal.as_deref().filter(|it| Some(*it) == confirmation);
         if let Some(time) = own.and_then(|it| it.split('.').next()?.parse().ok()) {
@@ -123,7 +139,9 @@ impl Checkpoints {
 
     /// The kernel counts a tick on the watcher's timer whenever the clock is set.
     pub fn is_clock_steady(&self) -> bool {
-        self.notes.parse(Note::Watcher).is_some_and(|it| Process(it).read("fdinfo/0").lines().any(|it| it == "ticks: 0"))
+        self.notes
+            .parse(Note::Watcher)
+            .is_some_and(|it| Process(it).read("fdinfo/0").lines().any(|it| it == "ticks: 0"))
     }
 
     /// The watcher has a unit of its own, so that a checkpoint outlasts a restart of the daemon.
@@ -134,7 +152,8 @@ impl Checkpoints {
         self.drop("its clock was set")?;
         stop_watcher(volume);
         let description = format!("Description=Watch the clock for the checkpoints of volume {volume}");
-        let words = [&std::env::current_exe()?.to_string_lossy(), "lockstep", "watch-clock", volume];
+        let program = std::env::current_exe()?;
+        let words = [&program.to_string_lossy(), "lockstep", "watch-clock", volume];
         units::start_transient(&watcher_unit(volume), &[&description], words)
     }
 }

@@ -47,13 +47,15 @@ pub fn mark(volume: &str) -> Result<()> {
 /// A brick that is not mounted counts as unclean.
 pub fn has_markers(volume: &str, identity: &Identity) -> bool {
     let is_marked = |root: &Path| files::read_text(root.join(MARKER)).trim() == identity.replica.to_string();
-    let marked: Vec<String> = mounted_bricks(volume).iter().filter(|it| is_marked(it)).flat_map(|it| inspection::stamp(it)).collect();
+    let marked: Vec<String> =
+        mounted_bricks(volume).iter().filter(|it| is_marked(it)).flat_map(|it| inspection::stamp(it)).collect();
     !identity.stamps.is_empty() && identity.stamps.iter().all(|it| marked.contains(it))
 }
 
 /// Moves their meaning to the state of this boot. They go even if that fails.
 pub fn use_markers(volume: &str) -> Result<()> {
-    let saved = if Notes::of(volume).has(Note::State) { Ok(()) } else { load(volume).and_then(|mut it| it.save_state()) };
+    let saved =
+        if Notes::of(volume).has(Note::State) { Ok(()) } else { load(volume).and_then(|mut it| it.save_state()) };
     remove_markers(volume).and(saved)
 }
 

@@ -42,7 +42,9 @@ pub fn recover(volume: &str) -> Result<()> {
 /// that `status` has shown.
 pub fn accept_older(notes: &Notes) -> Result<()> {
     let line = notes.read(Note::Undecided);
-    let Some((defects, _)) = line.split_once(' ') else { fail!("no block of that volume on this node waits for a decision") };
+    let Some((defects, _)) = line.split_once(' ') else {
+        fail!("no block of that volume on this node waits for a decision")
+    };
     notes.rename(Note::Undecided, Note::Accepted)?;
     defects.split(',').flat_map(str::parse).try_for_each(|it| notes.defects().renew(it))?;
     say!("the daemon takes those blocks from the stale replica now; `bricklayer status` then names the place");
@@ -65,5 +67,7 @@ pub fn remove(volume: &str) -> Result<()> {
     _ = command!("nft", "delete", "table", "inet", group_name(volume)).run();
     // The unit goes last, because it shows that something is left.
     let unit = Path::new(units::FOLDER).join(format!("{}.service", group_name(volume)));
-    [Stored::of(volume).0, Notes::of(volume).0, client::served_volfile(volume), unit].iter().try_for_each(|it| files::remove_tree(it))
+    [Stored::of(volume).0, Notes::of(volume).0, client::served_volfile(volume), unit]
+        .iter()
+        .try_for_each(|it| files::remove_tree(it))
 }

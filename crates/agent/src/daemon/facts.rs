@@ -68,10 +68,13 @@ impl Daemon {
             Holder::Both => Current::Both,
             Holder::Only(it) if node.replica() == Some(it) => Current::Me,
             // Only a report can show that the peer's replica has been replaced.
-            Holder::Only(it) if replica.as_ref().map_or(it.node == node.setup.peer, |known| known == it) => Current::Peer,
+            Holder::Only(it) if replica.as_ref().map_or(it.node == node.setup.peer, |known| known == it) => {
+                Current::Peer
+            }
             Holder::Only(_) => Current::Lost,
         };
-        (now.facts.current, now.facts.checkpoint) = (current(&node.record.holder), node.checkpoints.fact(replica.as_ref()));
+        (now.facts.current, now.facts.checkpoint) =
+            (current(&node.record.holder), node.checkpoints.fact(replica.as_ref()));
         let Some(report) = &now.peer else { return };
         let run = Some(&report.run);
         now.would_detect_snapshot = self.generations.stored_peer_run.as_ref() == run;
@@ -100,7 +103,8 @@ impl Daemon {
         let (client, notes) = (&mut self.node.host.client, &self.node.notes);
         // The agent starts the client before it withdraws its request, so that is read first.
         now.request = notes.read(Note::Request);
-        let is_requested = now.request.split('.').next().and_then(|it| it.parse().ok()).is_some_and(|it| Process(it).exists());
+        let is_requested =
+            now.request.split('.').next().and_then(|it| it.parse().ok()).is_some_and(|it| Process(it).exists());
         client.find();
         now.facts.client = match (is_requested, client.is_present) {
             (true, _) if notes.read(Note::Granted) == now.request => Phase::Mounting,
@@ -108,13 +112,15 @@ impl Daemon {
             (false, true) => Phase::Mounted,
             (false, false) => Phase::None,
         };
-        now.facts.detached = matches!(now.facts.client, Phase::None | Phase::Waiting) || self.node.state.reach == Reach::Current;
+        now.facts.detached =
+            matches!(now.facts.client, Phase::None | Phase::Waiting) || self.node.state.reach == Reach::Current;
         self.links.read(client, &self.node.addresses, &mut now.facts);
     }
 
     fn read_resync(&mut self, facts: &mut Facts) {
         let (node, now) = (&mut self.node, uptime());
-        let reports = matches!(node.host.workers.heals(), Heals::Names | Heals::Files) && node.host.workers.healer_runs();
+        let reports =
+            matches!(node.host.workers.heals(), Heals::Names | Heals::Files) && node.host.workers.healer_runs();
         facts.names = node.notes.parse(Note::Names).filter(|_| reports).unwrap_or_default();
         self.is_behind = reports && node.notes.parse(Note::Behind) == Some(true);
         facts.stuck = node.notes.has(Note::Stuck);
@@ -137,7 +143,9 @@ impl Daemon {
         facts.cooling |= notes.has(Note::Starting);
         facts.untouched = notes.has(Note::Untouched);
         // A guest writes without a permission, and a replica with a gap lacks acknowledged writes.
-        if facts.untouched && ((self.has_guest && facts.current == Current::Me) || self.disks.defects.contains(&Defect::Gaps)) {
+        if facts.untouched
+            && ((self.has_guest && facts.current == Current::Me) || self.disks.defects.contains(&Defect::Gaps))
+        {
             facts.untouched = false;
             self.node.end_untouched()?;
         }

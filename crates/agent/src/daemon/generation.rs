@@ -40,7 +40,8 @@ impl Known {
     /// Takes the text of the file, and also returns its generation.
     fn parse(text: &str) -> Option<(u64, Self)> {
         let mut words = text.split_whitespace();
-        let (own, run, generation) = (words.next()?.parse().ok()?, words.next()?.parse().ok(), words.next()?.parse().ok()?);
+        let (own, run, generation) =
+            (words.next()?.parse().ok()?, words.next()?.parse().ok(), words.next()?.parse().ok()?);
         let former_replicas = words.flat_map(|it| it.split_terminator('.')).map(str::to_owned).collect();
         Some((own, Self { run, generation, former_replicas }))
     }
@@ -101,11 +102,22 @@ pub struct Generations {
 impl Generations {
     pub fn new(volume: &str) -> Self {
         let (own, known, stored_peer_run, probe, events, probed_at, announce_at, learned_at) = Default::default();
-        Self { prober: Helper::new(volume), own, known, stored_peer_run, probe, events, probed_at, announce_at, learned_at }
+        Self {
+            prober: Helper::new(volume),
+            own,
+            known,
+            stored_peer_run,
+            probe,
+            events,
+            probed_at,
+            announce_at,
+            learned_at,
+        }
     }
 
     pub fn is_disk_stalled(&self) -> bool {
-        self.prober.busy_since.is_some_and(|it| uptime() > it + LONGEST_PROBE) && !self.prober.answers_within(Duration::ZERO)
+        self.prober.busy_since.is_some_and(|it| uptime() > it + LONGEST_PROBE)
+            && !self.prober.answers_within(Duration::ZERO)
     }
 
     /// Takes the file of each brick. The oldest one counts. Returns whether the id of `run` is no longer true.
@@ -123,7 +135,14 @@ impl Generations {
     }
 
     /// Ends and begins the probes. `is_quick` holds for some time after an action.
-    pub fn keep(&mut self, node: &mut Node<Linux>, bricks: &[PathBuf], now: &Situation, decision: &Decision, is_quick: bool) {
+    pub fn keep(
+        &mut self,
+        node: &mut Node<Linux>,
+        bricks: &[PathBuf],
+        now: &Situation,
+        decision: &Decision,
+        is_quick: bool,
+    ) {
         if self.prober.take_answer::<()>() == Some(Ok(())) {
             (self.own, self.stored_peer_run) = (Some(self.probe.generation), self.probe.peer_run.take());
             self.announce(node, now);
@@ -148,7 +167,11 @@ impl Generations {
             (self.events, self.announce_at) = (events, Duration::ZERO);
         }
         let Some(own) = self.own.filter(|_| has_events || uptime() >= self.probed_at + PROBE_INTERVAL) else { return };
-        self.learn(node, now, if has_events || !now.would_detect_snapshot { QUICK_LEARN_INTERVAL } else { LEARN_INTERVAL });
+        self.learn(
+            node,
+            now,
+            if has_events || !now.would_detect_snapshot { QUICK_LEARN_INTERVAL } else { LEARN_INTERVAL },
+        );
         let peer_run = self.known.run.clone().filter(|it| it.generation() != Some(self.known.generation));
         self.probe = Probe { generation: own + u64::from(facts.heard && !facts.restored), peer_run, news };
         self.probed_at = uptime();
@@ -157,20 +180,25 @@ impl Generations {
 
     fn announce(&mut self, node: &Node<Linux>, now: &Situation) {
         let value = format!("{},{},{}", OrDash(&node.state.run), self.probe.news, self.probe.generation);
-        if now.facts.heard && uptime() >= self.announce_at && attributes::set_private(&attribute(node), &value).is_ok() {
+        if now.facts.heard && uptime() >= self.announce_at && attributes::set_private(&attribute(node), &value).is_ok()
+        {
             self.announce_at = uptime() + ANNOUNCE_INTERVAL;
         }
     }
 
     fn learn(&mut self, node: &mut Node<Linux>, now: &Situation, interval: Duration) {
-        let Some(peer) = now.peer.as_ref().filter(|_| now.facts.is_member() && uptime() >= self.learned_at + interval) else { return };
+        let Some(peer) = now.peer.as_ref().filter(|_| now.facts.is_member() && uptime() >= self.learned_at + interval)
+        else {
+            return;
+        };
         self.learned_at = uptime();
         let value = attributes::query(&attribute(node), Some(&node.setup.peer)).unwrap_or_default();
         let [run, ref news @ .., generation] = value.split(',').collect::<Vec<_>>()[..] else { return };
         let Some(generation) = generation.parse().ok().filter(|_| run == peer.run.to_string()) else { return };
         self.known.learn(&peer.run, generation);
         if let [proposal, confirmation] = *news {
-            let (proposal, replica) = (Some(proposal.to_owned()).filter(|it| it != "-"), now.peer_replica(&node.setup.peer));
+            let (proposal, replica) =
+                (Some(proposal.to_owned()).filter(|it| it != "-"), now.peer_replica(&node.setup.peer));
             _ = node.checkpoints.learn(proposal, Some(confirmation), replica.as_ref());
         }
     }

@@ -18,7 +18,10 @@ pub fn has_guest(notes: &Notes) -> bool {
 pub fn count_guest(facts: &mut Facts) {
     facts.cooling = true;
     let needs_record = facts.current == Current::Both || (facts.current == Current::Me && facts.sealed);
-    if (facts.client, facts.peer, facts.trusted) == (Phase::None, Peer::Off, true) && facts.brick != Brick::Down && needs_record {
+    if (facts.client, facts.peer, facts.trusted) == (Phase::None, Peer::Off, true)
+        && facts.brick != Brick::Down
+        && needs_record
+    {
         facts.client = Phase::Waiting;
     }
 }

@@ -33,7 +33,9 @@ pub enum Errand {
     WriteGeneration(String),
     /// It has the processes of the bricks.
     Flush(Vec<Process>),
-    FindGaps { is_thorough: bool },
+    FindGaps {
+        is_thorough: bool,
+    },
     Chores(chores::Chores),
 }
 
@@ -57,7 +59,9 @@ impl Request {
             Errand::WriteGeneration(line) => bricks.try_for_each(|it| overwrite(&it.join(GENERATION), line))?,
             Errand::Flush(processes) => bricks.try_for_each(|it| flush(it, processes, &notes))?,
             Errand::FindGaps { is_thorough } => {
-                bricks.try_for_each(|it| gaps::inspect(it, &notes, *is_thorough)).inspect_err(|it| resync::report_failure(&notes, it))?;
+                bricks
+                    .try_for_each(|it| gaps::inspect(it, &notes, *is_thorough))
+                    .inspect_err(|it| resync::report_failure(&notes, it))?;
             }
             Errand::Chores(chores) => chores.run(&self.volume, &self.bricks, &notes),
         }

@@ -38,7 +38,11 @@ fn fail_because(reason: std::fmt::Arguments<'_>) -> Result<()> {
 
 pub fn resource_agent(action: &str) -> Result<()> {
     let volume = parameter("device").rsplit('/').next().unwrap_or_default().to_owned();
-    let mount = VolumeMount { volume, directory: mounts::resolve(Path::new(&parameter("directory"))), options: parameter("options") };
+    let mount = VolumeMount {
+        volume,
+        directory: mounts::resolve(Path::new(&parameter("directory"))),
+        options: parameter("options"),
+    };
     match action {
         "meta-data" => {
             say!("{}", include_str!("meta-data.xml").trim_end());
@@ -138,7 +142,11 @@ impl VolumeMount {
         }
         let mut closed = 0;
         while !within(seconds(1), || notes.read(Note::Granted) == request) {
-            closed = if attributes::query(&format!("healgate-{}", self.volume), None).as_deref() == Some("0") { closed + 1 } else { 0 };
+            closed = if attributes::query(&format!("healgate-{}", self.volume), None).as_deref() == Some("0") {
+                closed + 1
+            } else {
+                0
+            };
             if closed == 8 {
                 notes.set(Note::Disturbed)?;
                 return fail_because(format_args!("this node reaches no current replica of volume {}", self.volume));
@@ -163,7 +171,10 @@ impl VolumeMount {
     pub fn monitor(&self) -> Result<()> {
         // `Filesystem` takes the mount of a client that has crashed for a working one.
         if self.is_mounted() && self.clients().is_empty() {
-            return fail_because(format_args!("the lockstep daemon of volume {} controls no client of this mount", self.volume));
+            return fail_because(format_args!(
+                "the lockstep daemon of volume {} controls no client of this mount",
+                self.volume
+            ));
         }
         _ = self.leave_name(Note::Monitored);
         reported(self.filesystem("monitor").call()?)

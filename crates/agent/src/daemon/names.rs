@@ -33,12 +33,15 @@ impl Resolver {
         let before = known(notes, setup);
         let is_incomplete = before.own.is_empty() || before.peer.is_empty();
         let hosts = Path::new("/etc/hosts").metadata().and_then(|it| it.modified()).ok();
-        if (is_in_doubt || is_incomplete || hosts != self.hosts) && self.search.as_ref().is_none_or(JoinHandle::is_finished) {
+        if (is_in_doubt || is_incomplete || hosts != self.hosts)
+            && self.search.as_ref().is_none_or(JoinHandle::is_finished)
+        {
             self.hosts = hosts;
             let (notes, hosts) = (notes.clone(), notes_of(setup));
             self.search = Some(thread::spawn(move || {
                 for (note, host) in hosts {
-                    let found: Vec<String> = brick::addresses_of("ahosts", &host).iter().map(ToString::to_string).collect();
+                    let found: Vec<String> =
+                        brick::addresses_of("ahosts", &host).iter().map(ToString::to_string).collect();
                     _ = (!found.is_empty()).then(|| notes.write(note, found.join(" ")));
                 }
             }));

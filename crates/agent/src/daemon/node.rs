@@ -41,7 +41,9 @@ impl Node<Linux> {
         let (record, identity) = (host.stored.record()?, host.stored.identity()?);
         files::make_folder(notes.defects().0)?;
         let state = if notes.has(Note::State) {
-            let Some(state) = notes.parse(Note::State) else { fail!("{} is damaged", notes.path(Note::State).display()) };
+            let Some(state) = notes.parse(Note::State) else {
+                fail!("{} is damaged", notes.path(Note::State).display())
+            };
             state
         } else {
             // Anything can have happened to the bricks while this node was off.
@@ -57,7 +59,20 @@ impl<H: Host> Node<H> {
         let checkpoints = Checkpoints::new(notes.clone());
         let (record, identity, addresses, asking_since, trim_at) = Default::default();
         let (doubts_ports, was_stuck) = (false, false);
-        Self { host, setup, notes, record, identity, state, addresses, checkpoints, doubts_ports, was_stuck, asking_since, trim_at }
+        Self {
+            host,
+            setup,
+            notes,
+            record,
+            identity,
+            state,
+            addresses,
+            checkpoints,
+            doubts_ports,
+            was_stuck,
+            asking_since,
+            trim_at,
+        }
     }
 
     pub fn replica(&self) -> Option<&ReplicaId> {

@@ -51,7 +51,9 @@ impl Repairs {
     /// Returns whether a search or a repair has ended, which can change the facts.
     pub fn keep(&mut self, node: &mut Node<Linux>, disks: &Disks, facts: &Facts) -> Result<bool> {
         if let Some(answer) = self.searcher.take_answer::<()>() {
-            return answer.and_then(|()| node.notes.remove(if self.is_search_thorough { &[Note::Uninspected] } else { &[] })).map(|()| true);
+            return answer
+                .and_then(|()| node.notes.remove(if self.is_search_thorough { &[Note::Uninspected] } else { &[] }))
+                .map(|()| true);
         }
         let sides = Sides { other: other_replica(facts), is_stale: !node.counts_as_current(), step: facts.step };
         let workers = &mut node.host.workers;
@@ -72,7 +74,8 @@ impl Repairs {
             self.repair_at = now + self.pause;
             workers.repairer = Some(workers.start(&[Task::Repair(sides)])?);
         } else if is_thorough || (!sides.is_stale && now >= self.search_at && self.searched.as_ref() != Some(shards)) {
-            (self.is_search_thorough, self.searched, self.search_at) = (is_thorough, Some(shards.clone()), now + seconds(15));
+            (self.is_search_thorough, self.searched, self.search_at) =
+                (is_thorough, Some(shards.clone()), now + seconds(15));
             self.searcher.send(&disks.bricks, Errand::FindGaps { is_thorough });
         }
         Ok(false)

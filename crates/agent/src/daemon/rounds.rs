@@ -150,17 +150,26 @@ impl Daemon {
     /// Ends after a signal, the end of background work, or a change of the CIB, for which it looks after each `step`.
     fn wait(&self, mut signals: &UnixStream, limit: Duration, step: Duration) {
         let deadline = uptime() + self.node.host.pace.scale(limit).min(seconds(1));
-        let helpers = [&self.generations.prober, &self.syncer, &self.repairs.searcher].into_iter().filter_map(Helper::event);
+        let helpers =
+            [&self.generations.prober, &self.syncer, &self.repairs.searcher].into_iter().filter_map(Helper::event);
         let work = helpers.chain(self.node.host.workers.events());
-        let mut events: Vec<PollFd<'_>> = work.chain([signals.as_fd()]).map(|it| PollFd::from_borrowed_fd(it, PollFlags::IN)).collect();
-        while poll(&mut events, step.try_into().ok().as_ref()) == Ok(0) && uptime() < deadline && !self.cluster.has_changed() {}
+        let mut events: Vec<PollFd<'_>> =
+            work.chain([signals.as_fd()]).map(|it| PollFd::from_borrowed_fd(it, PollFlags::IN)).collect();
+        while poll(&mut events, step.try_into().ok().as_ref()) == Ok(0)
+            && uptime() < deadline
+            && !self.cluster.has_changed()
+        {}
         drop(events);
         _ = signals.read(&mut [0; 64]);
     }
 
     fn round(&mut self) -> Result<Next> {
         let graph = read_graph(&self.node.setup.volume)?;
-        let bricks = self.node.setup.bricks(&graph).ok_or_else(|| Kind::Other.because("the volume does not have two replicas on these hosts"))?;
+        let bricks = self
+            .node
+            .setup
+            .bricks(&graph)
+            .ok_or_else(|| Kind::Other.because("the volume does not have two replicas on these hosts"))?;
         (self.node.host.client.graph, self.disks.bricks) = (graph, bricks);
         let is_rare = uptime() >= self.check_at;
         if is_rare {
@@ -251,7 +260,9 @@ impl Daemon {
                 _ = client.unpause();
             }
             // The firewall hides the loss of this node's brick until the client is alone.
-            (Phase::Mounted, Current::Peer, Mode::Together) if facts.link != Link::Ok && facts.peer_link != Link::Ok => {
+            (Phase::Mounted, Current::Peer, Mode::Together)
+                if facts.link != Link::Ok && facts.peer_link != Link::Ok =>
+            {
                 client.close_connections(&node.addresses.own);
             }
             _ => {}
@@ -283,7 +294,9 @@ impl Daemon {
         if self.last_action.replace(action) != Some(action) {
             let Facts { epoch, brick, peer_brick, link, peer_link, peer, client, .. } = now.facts;
             let (holder, bricks) = (&self.node.record.holder, format!("{brick}/{peer_brick}"));
-            log!("{name}: epoch {epoch}, current {holder}, bricks {bricks}, links {link}/{peer_link}, peer {peer}, client {client}");
+            log!(
+                "{name}: epoch {epoch}, current {holder}, bricks {bricks}, links {link}/{peer_link}, peer {peer}, client {client}"
+            );
             self.quick_until = uptime() + QUICK_TIME;
         }
         match self.node.act(now, decision) {
@@ -303,7 +316,9 @@ impl Daemon {
     }
 
     fn next(&self, facts: &Facts) -> Next {
-        if (facts.client, self.node.state.mode) == (Phase::Mounted, Mode::Alone) && (self.is_behind || self.peer_is_behind) {
+        if (facts.client, self.node.state.mode) == (Phase::Mounted, Mode::Alone)
+            && (self.is_behind || self.peer_is_behind)
+        {
             Next::AfterBraking
         } else if self.node.state.mode == Mode::Paused {
             Next::Urgently

@@ -32,14 +32,18 @@ pub struct Addresses {
 impl Setup {
     /// The paths of this node's bricks. `None` unless the volume has two replicas on these two hosts.
     pub fn bricks(&self, graph: &Graph) -> Option<Vec<PathBuf>> {
-        let pairs = graph.replica_sets().map(|set| set.pair(&self.host).filter(|[_, peer]| peer.host() == self.peer_host));
+        let pairs =
+            graph.replica_sets().map(|set| set.pair(&self.host).filter(|[_, peer]| peer.host() == self.peer_host));
         pairs.map(|pair| Some(pair?[0].path().into())).collect::<Option<Vec<_>>>().filter(|it| !it.is_empty())
     }
 }
 
 /// The bricks that are mounted here, for a command that does not know the name of this node's host.
 pub fn mounted_bricks(volume: &str) -> Vec<PathBuf> {
-    brick_paths(&read_graph(volume).unwrap_or_default()).into_iter().filter(|it| it.join(".glusterfs").is_dir()).collect()
+    brick_paths(&read_graph(volume).unwrap_or_default())
+        .into_iter()
+        .filter(|it| it.join(".glusterfs").is_dir())
+        .collect()
 }
 
 /// The name of the daemon's unit, of its nftables table, and of the control group of the service's client.

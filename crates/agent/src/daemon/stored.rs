@@ -86,7 +86,9 @@ impl Stored {
     /// A power cut leaves the old or the new text. After a failure, the file has the old one.
     pub fn write(&self, file: StoredFile, text: &str) -> Result<()> {
         let (path, draft) = (self.path(file), self.path(format_args!("{file}.new")));
-        let replaced = files::remove(&draft).and_then(|_| overwrite(&draft, text)).and_then(|()| fs::rename(&draft, &path).at(&path));
+        let replaced = files::remove(&draft)
+            .and_then(|_| overwrite(&draft, text))
+            .and_then(|()| fs::rename(&draft, &path).at(&path));
         if replaced.is_ok() {
             exit_unless(files::sync(&self.0));
         } else if is_one_sector(&path) && (text.len() as u64) < SECTOR_BYTES {

@@ -17,11 +17,11 @@ rm -f /filler* && sync -f /etc && for unit in $(systemctl --failed --plain --no-
   systemctl reset-failed $unit; systemctl start --no-block $unit
 done";
 /// All nodes have the clock of this machine. So this only makes the watcher's timer tick, as a step of the clock does.
-const SET_CLOCK: &str = r#"cd /run/bricklayer/lockstep-data00 &&
-PYTHONPATH=$(sed -n s/^runtime=//p /usr/local/lib/bricklayer/lockstep) python3 -B -c "
-import ctypes
-from bricklayer_node.resync.programs import LIBC, borrow
-LIBC.timerfd_settime(borrow($(cat watcher), 0), 0, (ctypes.c_long * 4)(0, 0, 0, 1), None)""#;
+const SET_CLOCK: &str = r#"python3 -c "
+import ctypes, os
+libc, PIDFD_GETFD = ctypes.CDLL(None), 438
+timer = libc.syscall(PIDFD_GETFD, os.pidfd_open($(cat /run/bricklayer/lockstep-data00/watcher)), 0, 0)
+libc.timerfd_settime(timer, 0, (ctypes.c_long * 4)(0, 0, 0, 1), None)""#;
 const BOOT_ID: &str = "cat /proc/sys/kernel/random/boot_id";
 
 #[derive(Clone, Copy, Debug, PartialEq)]

@@ -16,10 +16,15 @@ pub struct Dump(String);
 
 impl Dump {
     pub fn of(client: Process, pace: &Pace) -> Option<Self> {
-        let (options, prefix) = (Path::new(FOLDER).join(format!("glusterdump.{client}.options")), format!("glusterdump.{client}.dump."));
+        let (options, prefix) =
+            (Path::new(FOLDER).join(format!("glusterdump.{client}.options")), format!("glusterdump.{client}.dump."));
         let dumps = || -> Vec<PathBuf> {
             let names = files::names(FOLDER).unwrap_or_default();
-            names.iter().filter(|it| it.starts_with(prefix.as_bytes())).map(|it| files::child(FOLDER.as_ref(), it)).collect()
+            names
+                .iter()
+                .filter(|it| it.starts_with(prefix.as_bytes()))
+                .map(|it| files::child(FOLDER.as_ref(), it))
+                .collect()
         };
         let clean_up = || dumps().iter().for_each(|it| _ = files::remove(it));
         clean_up();
@@ -53,7 +58,9 @@ impl Dump {
         for pair in self.pairs() {
             match pair {
                 ("op", value) => operation = value,
-                ("translator", name) => is_replication = name.rsplit_once("-replicate-").is_some_and(|it| it.1.parse::<u32>().is_ok()),
+                ("translator", name) => {
+                    is_replication = name.rsplit_once("-replicate-").is_some_and(|it| it.1.parse::<u32>().is_ok())
+                }
                 ("complete", "0") if is_replication && operation != "LK" => return false,
                 _ => {}
             }
@@ -69,7 +76,8 @@ mod tests {
     #[test]
     fn only_a_request_for_a_lock_may_be_pending_in_an_idle_client() {
         let frame = |op, translator, complete| format!("op={op}\ntranslator={translator}\ncomplete={complete}\n");
-        let harmless = [frame("LK", "v-replicate-0", 0), frame("WRITE", "v-replicate-0", 1), frame("WRITE", "fuse", 0)].concat();
+        let harmless =
+            [frame("LK", "v-replicate-0", 0), frame("WRITE", "v-replicate-0", 1), frame("WRITE", "fuse", 0)].concat();
         assert!(Dump(harmless.clone()).is_idle());
         for more in [frame("WRITE", "v-replicate-12", 0), "Unable to dump the callpool\n".to_owned()] {
             assert!(!Dump(harmless.clone() + &more).is_idle(), "{more}");

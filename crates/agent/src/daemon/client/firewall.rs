@@ -91,7 +91,9 @@ impl Firewall {
         lines.push("}\nchain output { type filter hook output priority -10;".to_owned());
         if rules.reach != Reach::Both {
             lines.extend(rules.current.iter().map(|it| format!("{} accept", address("daddr", it))));
-            lines.extend(["ip daddr 127.0.0.1", "ip6 daddr ::1"].map(|it| format!("{it} tcp dport {GLUSTERD_PORT} accept")));
+            lines.extend(
+                ["ip daddr 127.0.0.1", "ip6 daddr ::1"].map(|it| format!("{it} tcp dport {GLUSTERD_PORT} accept")),
+            );
             let verdict = if rules.reach == Reach::Held { "drop" } else { "reject with tcp reset" };
             lines.push(format!("tcp dport != 53 {client} {verdict}"));
         }

@@ -31,7 +31,9 @@ impl Links {
     pub fn read(&mut self, client: &Client, addresses: &Addresses, facts: &mut Facts) {
         [facts.link, facts.peer_link] = match facts.client {
             Phase::Mounted => self.judge(client, &addresses.own),
-            Phase::Waiting if facts.peer != Peer::Member || !accepts_clients(&addresses.peer) => [Link::Ok, Link::Closed],
+            Phase::Waiting if facts.peer != Peer::Member || !accepts_clients(&addresses.peer) => {
+                [Link::Ok, Link::Closed]
+            }
             _ => [Link::Ok; 2],
         };
         // A failing disk with the only current replica stays in use, so that a resync can copy from it.

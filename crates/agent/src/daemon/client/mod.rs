@@ -82,7 +82,9 @@ impl Client {
     /// Whether the plain `Filesystem` agent has mounted the volume. A client that has crashed does not count.
     pub fn has_plain_mount(&mut self) -> bool {
         self.find();
-        let has_crashed = || command!("ls", "--", &self.mount_point).finish(Some(seconds(5))).is_ok_and(|it| it.status.code() == Some(2));
+        let has_crashed = || {
+            command!("ls", "--", &self.mount_point).finish(Some(seconds(5))).is_ok_and(|it| it.status.code() == Some(2))
+        };
         !self.is_present && mounts::has_volume_at(&self.mount_point) && !has_crashed()
     }
 
@@ -107,13 +109,15 @@ impl Client {
 
     fn volfile(&self, state: &State) -> Result<String> {
         let graph = with_count(&self.graph, state);
-        let has_image = image::places::Places::of_service(&self.volume).sharded().as_os_str() == &*self.notes.read(Note::MountPoint);
+        let has_image = image::places::Places::of_service(&self.volume).sharded().as_os_str()
+            == &*self.notes.read(Note::MountPoint);
         Ok(if has_image { image::graph::graph_of(&graph)? } else { graph }.to_string())
     }
 
     /// Passes changes of the volume on to the client.
     pub fn keep_volfile(&self, state: &State) -> Result<()> {
-        let is_served = served_volfile(&self.volume).is_symlink() && self.notes.read(VOLFILE) == self.volfile(state)?.trim();
+        let is_served =
+            served_volfile(&self.volume).is_symlink() && self.notes.read(VOLFILE) == self.volfile(state)?.trim();
         if is_served { Ok(()) } else { self.update_volfile(state) }
     }
 
@@ -130,7 +134,8 @@ impl Client {
 
     pub fn configure(&self, state: &State, pace: &Pace) -> Result<()> {
         self.update_volfile(state)?;
-        let has_count = |process| Dump::of(process, pace).is_some_and(|it| it.sets_with_count(state.quorum_count) == self.sets());
+        let has_count =
+            |process| Dump::of(process, pace).is_some_and(|it| it.sets_with_count(state.quorum_count) == self.sets());
         if !self.processes.iter().all(|it| pace.within(seconds(2), || has_count(*it))) {
             fail!("the client has not confirmed that it needs {} of the bricks", state.quorum_count);
         }
@@ -150,7 +155,10 @@ fn with_count(volume: &Graph, state: &State) -> Graph {
         replicate.set("quorum-type", "fixed").set("quorum-count", &state.quorum_count.to_string());
         let mut bricks = volume.clients().filter(|it| replicate.subvolumes.contains(&it.name));
         if let Some(source) = bricks.find(|it| Some(it.host()) == state.reads_from.as_deref()) {
-            replicate.unset(|it| it.starts_with("read-subvolume")).set("choose-local", "off").set("read-subvolume", &source.name);
+            replicate
+                .unset(|it| it.starts_with("read-subvolume"))
+                .set("choose-local", "off")
+                .set("read-subvolume", &source.name);
         }
     }
     graph
@@ -162,7 +170,8 @@ mod tests {
 
     #[test]
     fn a_client_that_is_alone_needs_one_brick_and_reads_only_from_that() {
-        let client = |it| format!("volume v-client-{it}\n type protocol/client\n option remote-host host{it}\nend-volume\n");
+        let client =
+            |it| format!("volume v-client-{it}\n type protocol/client\n option remote-host host{it}\nend-volume\n");
         let replicate = "volume v-replicate-0\n type cluster/replicate\n option quorum-type auto\n option choose-local on\n \
                          option read-subvolume-index 0\n subvolumes v-client-0 v-client-1\nend-volume\n";
         let volume = Graph::parse(&[client(0), client(1), replicate.to_owned()].concat());

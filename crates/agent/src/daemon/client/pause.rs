@@ -34,7 +34,8 @@ impl Client {
 
     pub fn resume(&self, pace: &Pace) -> Result<()> {
         // A connection exists a moment before the client uses it.
-        if !self.processes.iter().all(|it| Dump::of(*it, pace).is_some_and(|it| it.bricks_in_use() == 2 * self.sets())) {
+        if !self.processes.iter().all(|it| Dump::of(*it, pace).is_some_and(|it| it.bricks_in_use() == 2 * self.sets()))
+        {
             fail!(Busy: "the client does not use both bricks yet");
         }
         self.thaw_readers()?;
@@ -61,7 +62,9 @@ impl Client {
         files::make_folder(self.readers())?;
         files::write(self.readers().join("cgroup.type"), "threaded")?;
         for process in &self.processes {
-            let Some(reader) = process.threads().find(|it| it.has_name("glfs_fuseproc")) else { fail!("the client has no reader") };
+            let Some(reader) = process.threads().find(|it| it.has_name("glfs_fuseproc")) else {
+                fail!("the client has no reader")
+            };
             files::write(self.readers().join("cgroup.threads"), reader.to_string())?;
             if !pace.within(seconds(2), || self.freeze(reader, pace)) {
                 fail!("the client does not stop reading");
@@ -73,7 +76,9 @@ impl Client {
     /// Fails unless the thread was waiting for a request. At any other point, it may have a lock.
     fn freeze(&self, reader: Process, pace: &Pace) -> bool {
         let is_frozen = || files::read_text(self.readers().join("cgroup.events")).lines().any(|it| it == "frozen 1");
-        let reads_from = || reader.target(i32::from_str_radix(reader.read("syscall").split(' ').nth(1)?.strip_prefix("0x")?, 16).ok()?);
+        let reads_from = || {
+            reader.target(i32::from_str_radix(reader.read("syscall").split(' ').nth(1)?.strip_prefix("0x")?, 16).ok()?)
+        };
         let is_waiting = files::write(self.readers().join("cgroup.freeze"), "1").is_ok()
             && pace.within(seconds(1), is_frozen)
             && reads_from().as_deref() == Some(Path::new("/dev/fuse"));

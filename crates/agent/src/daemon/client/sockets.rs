@@ -40,7 +40,11 @@ pub struct Socket {
 
 fn request(kind: u16, answers: Answers, family: u8, id: &[u8; 48]) -> Vec<Socket> {
     let payload = [&[family, TCP, 1 << (INFO_ATTRIBUTE - 1), 0][..], &STATES.to_ne_bytes(), id].concat();
-    netlink::request(SOCK_DIAG, kind, answers, &payload).unwrap_or_default().iter().map(|it| Socket::parse(it)).collect()
+    netlink::request(SOCK_DIAG, kind, answers, &payload)
+        .unwrap_or_default()
+        .iter()
+        .map(|it| Socket::parse(it))
+        .collect()
 }
 
 pub fn all() -> Vec<Socket> {
@@ -49,16 +53,22 @@ pub fn all() -> Vec<Socket> {
 
 /// Closes the connections that these bricks have accepted from these addresses.
 pub fn close_accepted(bricks: &[Process], addresses: &[IpAddr]) {
-    let open: Vec<PathBuf> = bricks.iter().flat_map(|brick| brick.descriptors().filter_map(|it| brick.target(it))).collect();
+    let open: Vec<PathBuf> =
+        bricks.iter().flat_map(|brick| brick.descriptors().filter_map(|it| brick.target(it))).collect();
     let is_meant = |it: &&Socket| addresses.contains(&it.peer.ip()) && it.peer.port() != GLUSTERD_PORT;
-    all().iter().filter(is_meant).filter(|it| open.contains(&format!("socket:[{}]", it.inode).into())).for_each(Socket::close);
+    all()
+        .iter()
+        .filter(is_meant)
+        .filter(|it| open.contains(&format!("socket:[{}]", it.inode).into()))
+        .for_each(Socket::close);
 }
 
 impl Socket {
     /// Takes a `struct inet_diag_msg` with its attributes.
     fn parse(message: &[u8]) -> Self {
         let ([family, state], id) = (field(message, 0), field(message, 4));
-        let address = if family == IPV4 { IpAddr::from(field::<4>(&id, 20)) } else { IpAddr::from(field::<16>(&id, 20)) };
+        let address =
+            if family == IPV4 { IpAddr::from(field::<4>(&id, 20)) } else { IpAddr::from(field::<16>(&id, 20)) };
         let attribute = |kind| netlink::attribute(message.get(72..)?, kind);
         // This is a `struct tcp_info`.
         let info = attribute(INFO_ATTRIBUTE).unwrap_or_default();

@@ -24,7 +24,8 @@ fn find_source() -> Option<(Started, File, Option<[u8; 4]>)> {
     Process::daemon_named("pacemaker-fenced").find_map(|fencer| {
         let maps = fencer.read("maps");
         let mut paths = maps.lines().filter_map(|line| line.rsplit(' ').next());
-        let path = paths.find(|it| it.starts_with("/dev/shm/") && it.contains("-event-cib_") && it.ends_with("-header"))?;
+        let path =
+            paths.find(|it| it.starts_with("/dev/shm/") && it.contains("-event-cib_") && it.ends_with("-header"))?;
         Some((Started::of(fencer)?, File::open(path).ok()?, None))
     })
 }
@@ -32,7 +33,9 @@ fn find_source() -> Option<(Started, File, Option<[u8; 4]>)> {
 impl Changes {
     /// Whether the CIB may have changed since the last call. `None` if there is no way to know.
     pub fn take(&mut self) -> Option<bool> {
-        let is_in_use = |(fencer, header, _): &(Started, File, _)| fencer.runs() && header.metadata().is_ok_and(|it| it.nlink() > 0);
+        let is_in_use = |(fencer, header, _): &(Started, File, _)| {
+            fencer.runs() && header.metadata().is_ok_and(|it| it.nlink() > 0)
+        };
         self.source = self.source.take().filter(is_in_use).or_else(find_source);
         let (_, header, seen) = self.source.as_mut()?;
         let now = position(header)?;

@@ -47,9 +47,12 @@ impl View {
     pub fn parse(text: &str, setup: &Setup) -> Option<Self> {
         let document = Document::parse(text).ok()?;
         let status = document.root_element().children().find(|it| it.has_tag_name("status"))?;
-        let state_with = |key, value| status.children().find(|it| it.has_tag_name("node_state") && it.attribute(key) == Some(value));
+        let state_with =
+            |key, value| status.children().find(|it| it.has_tag_name("node_state") && it.attribute(key) == Some(value));
         let (own, peer) = (state_with("uname", &setup.node), state_with("uname", &setup.peer));
-        let value = |state, kind: &str| pairs(state).find(|it| it.0 == format!("{kind}-{}", setup.volume)).map(|it| it.1.to_owned());
+        let value = |state, kind: &str| {
+            pairs(state).find(|it| it.0 == format!("{kind}-{}", setup.volume)).map(|it| it.1.to_owned())
+        };
         let dc = document.root_element().attribute("dc-uuid").and_then(|id| state_with("id", id)?.attribute("uname"));
         Some(Self {
             peer: peer.map(membership).unwrap_or_default(),

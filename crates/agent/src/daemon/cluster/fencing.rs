@@ -7,7 +7,8 @@ use crate::system::time::seconds;
 /// It does not wait for the result.
 pub fn fence(peer: &str) -> Result<()> {
     let property = |name: &str| {
-        let value = command!("crm_attribute", "--name", name, "--query", "--quiet", "--default=unset").run_within(seconds(3))?;
+        let value = command!("crm_attribute", "--name", name, "--query", "--quiet", "--default=unset")
+            .run_within(seconds(3))?;
         Ok(value.trim().to_lowercase())
     };
     if let Some(method) = method(property)? {

@@ -67,10 +67,12 @@ impl Cluster {
     /// Whatever this node knows about its peer ends with its Pacemaker, because the peer may then go on alone.
     pub fn read_run(&mut self, node: &mut Node<Linux>, rewound: bool, generation: Option<u64>) -> Result<()> {
         if !self.pacemaker.is_some_and(Started::runs) {
-            let main = Process::daemon_named("pacemakerd").next().and_then(|_| units::main_process(units::PACEMAKER).ok()?);
+            let main =
+                Process::daemon_named("pacemakerd").next().and_then(|_| units::main_process(units::PACEMAKER).ok()?);
             (self.pacemaker, self.viewed_at) = (main.and_then(Started::of), None);
         }
-        let (replica, start) = (node.replica().map_or("", |it| &it.id), self.pacemaker.map(|it| it.1.to_string()).unwrap_or_default());
+        let (replica, start) =
+            (node.replica().map_or("", |it| &it.id), self.pacemaker.map(|it| it.1.to_string()).unwrap_or_default());
         if !rewound && node.state.run.as_ref().is_some_and(|it| it.is_of(replica, &self.boot, &start)) {
             return Ok(());
         }
@@ -90,7 +92,8 @@ impl Cluster {
             return false;
         }
         let began = uptime();
-        let view = command!("cibadmin", "--query").run_within(seconds(5)).ok().and_then(|it| View::parse(&it, &node.setup));
+        let view =
+            command!("cibadmin", "--query").run_within(seconds(5)).ok().and_then(|it| View::parse(&it, &node.setup));
         self.viewed_at = view.is_some().then_some(began);
         self.view = view.unwrap_or_default();
         true
@@ -105,6 +108,15 @@ impl Cluster {
             Membership::Leaving => node.state.noted_run.as_ref() == Some(&report.run),
             Membership::Down | Membership::Unknown => false,
         });
-        Ok((if report.is_some() { Peer::Member } else if is_off { Peer::Off } else { Peer::Unknown }, report))
+        Ok((
+            if report.is_some() {
+                Peer::Member
+            } else if is_off {
+                Peer::Off
+            } else {
+                Peer::Unknown
+            },
+            report,
+        ))
     }
 }

@@ -28,7 +28,8 @@ impl Publisher {
     /// The report is for the peer and for `bricklayer status`, and the gate is for Pacemaker's scheduler.
     pub fn publish(&mut self, node: &Node<Linux>, view: &View, facts: &Facts, report: &Report, is_open: bool) {
         let (volume, now) = (&node.setup.volume, uptime());
-        let wanted = [("lockstep", report.to_string(), &view.report), ("healgate", u8::from(is_open).to_string(), &view.gate)];
+        let wanted =
+            [("lockstep", report.to_string(), &view.report), ("healgate", u8::from(is_open).to_string(), &view.gate)];
         for ((kind, value, published), sent) in wanted.into_iter().zip(&mut self.sent) {
             // The CIB can still show this value while another one is on its way.
             let is_due = match sent {

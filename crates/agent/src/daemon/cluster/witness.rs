@@ -42,7 +42,8 @@ impl Witnesses {
             }
         }
         self.was_member = is_member;
-        let was_fenced = || self.is_recent(last_fenced(&setup.peer), unix_time(), uptime().saturating_sub(state.seen_at));
+        let was_fenced =
+            || self.is_recent(last_fenced(&setup.peer), unix_time(), uptime().saturating_sub(state.seen_at));
         let is_off = view.peer == Membership::Down && (is_witnessed(&state.witness, &setup.node) || was_fenced());
         if is_off {
             state.witness = Witness::Everybody;
@@ -55,10 +56,14 @@ impl Witnesses {
 
     /// Pacemaker restarts a controller that has crashed, and the new one has forgotten all members.
     fn read_controller(&mut self, state: &mut State) {
-        self.controller = self.controller.filter(|it| it.runs()).or_else(|| Process::daemon_named("pacemaker-controld").filter_map(Started::of).min_by_key(|it| it.1));
+        self.controller = self
+            .controller
+            .filter(|it| it.runs())
+            .or_else(|| Process::daemon_named("pacemaker-controld").filter_map(Started::of).min_by_key(|it| it.1));
         let started = self.controller.map(|it| it.1);
         if started != state.controller_started {
-            (state.controller_started, state.witness, state.seen_at) = (started, Witness::Nobody, millis(started.unwrap_or(0) * 10));
+            (state.controller_started, state.witness, state.seen_at) =
+                (started, Witness::Nobody, millis(started.unwrap_or(0) * 10));
         }
     }
 
@@ -73,7 +78,9 @@ impl Witnesses {
 fn is_witnessed(witness: &Witness, own: &str) -> bool {
     let dc = || {
         let text = command!("crmadmin", "--dc_lookup").run_within(seconds(5)).ok()?;
-        text.lines().find_map(|it| it.strip_prefix("Designated Controller is: ").filter(|it| !it.contains(' '))).map(str::to_owned)
+        text.lines()
+            .find_map(|it| it.strip_prefix("Designated Controller is: ").filter(|it| !it.contains(' ')))
+            .map(str::to_owned)
     };
     match witness {
         Witness::Everybody => true,

@@ -64,7 +64,8 @@ pub fn restore_deferred(root: &Path) -> Result<()> {
 /// That needs an image whose shards are synced with each write. A brick adds a shard to its index before it writes to
 /// it, and `dirsync` or `chattr +D` puts that entry on the disk at once.
 pub fn has_durable_index(root: &Path) -> bool {
-    let flags = files::open(root.join(FOLDER), OFlags::RDONLY | OFlags::DIRECTORY).ok().and_then(|it| ioctl_getflags(it).ok());
+    let flags =
+        files::open(root.join(FOLDER), OFlags::RDONLY | OFlags::DIRECTORY).ok().and_then(|it| ioctl_getflags(it).ok());
     let mount = || mounts::containing(&root.canonicalize().ok()?);
     let has_dirsync = || mount().is_some_and(|it| it.options.split(',').any(|it| it == "dirsync"));
     flags.is_some_and(|it| it.contains(IFlags::SYNC) && (it.contains(IFlags::DIRSYNC) || has_dirsync()))

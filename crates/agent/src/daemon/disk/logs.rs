@@ -41,7 +41,10 @@ struct Position {
 fn parse_positions(text: &str) -> BTreeMap<PathBuf, Position> {
     let parse = |line: &str| {
         let [inode, size, last, copy, path] = line.splitn(5, ' ').collect::<Vec<_>>()[..] else { return None };
-        Some((path.into(), Position { inode: inode.parse().ok()?, size: size.parse().ok()?, last: last.into(), copy: copy.into() }))
+        Some((
+            path.into(),
+            Position { inode: inode.parse().ok()?, size: size.parse().ok()?, last: last.into(), copy: copy.into() },
+        ))
     };
     text.lines().filter_map(parse).collect()
 }
@@ -114,7 +117,8 @@ fn lines(path: &Path, range: Range<u64>) -> impl Iterator<Item = String> + use<>
 
 /// `[2027-01-05_04:09:32.603682`, which sorts like the time.
 fn time_of(line: &str) -> Option<String> {
-    let start = line.get(..27).filter(|it| it.starts_with('[') && it[1..].bytes().all(|it| b"0123456789-:. ".contains(&it)))?;
+    let start =
+        line.get(..27).filter(|it| it.starts_with('[') && it[1..].bytes().all(|it| b"0123456789-:. ".contains(&it)))?;
     Some(start.replace(' ', "_"))
 }
 
@@ -130,8 +134,12 @@ fn parse_line(line: &str, volume: &str) -> Option<Finding> {
     let (operation, fields) = fields.split_once("-server: ")?.1.split_once(' ')?;
     let file = fields.split_once("{uuid_utoa=").and_then(|it| it.1.get(..36)?.parse().ok());
     match (operation, file) {
-        ("READ" | "CHKSUM", Some(file)) if is_among(DAMAGE) || is_among(BAD_SECTOR) => Some(Finding::Defect(Defect::Read(file))),
-        ("WRITE" | "SYNC", Some(file)) if is_among(DAMAGE) || is_among(BAD_SECTOR) => Some(Finding::Defect(Defect::Write(file))),
+        ("READ" | "CHKSUM", Some(file)) if is_among(DAMAGE) || is_among(BAD_SECTOR) => {
+            Some(Finding::Defect(Defect::Read(file)))
+        }
+        ("WRITE" | "SYNC", Some(file)) if is_among(DAMAGE) || is_among(BAD_SECTOR) => {
+            Some(Finding::Defect(Defect::Write(file)))
+        }
         ("WRITE" | "SYNC", Some(_)) if is_among(&[Errno::NOSPC]) => Some(Finding::Refused),
         _ => is_among(DAMAGE).then_some(Finding::Defect(Defect::Other)),
     }
@@ -162,7 +170,11 @@ mod tests {
                 let of = |errno| parse_line(line(recording, operation, errno), "vol");
                 for errno in [5, 61] {
                     let id = &line(recording, operation, errno).split_once("uuid_utoa=").unwrap().1[..36];
-                    assert_eq!(of(errno), Some(Finding::Defect(format!("{kind}.{id}").parse().unwrap())), "{operation} {errno}");
+                    assert_eq!(
+                        of(errno),
+                        Some(Finding::Defect(format!("{kind}.{id}").parse().unwrap())),
+                        "{operation} {errno}"
+                    );
                 }
                 assert_eq!((of(28), of(9)), ((kind == "write").then_some(Finding::Refused), None), "{operation}");
             }
@@ -185,9 +197,12 @@ mod tests {
         // logrotate renames a log or copies it, and the supervisor copies only its end.
         for kept in [None, Some(usize::MAX), Some(500)] {
             let folder = tempfile::tempdir().unwrap();
-            let (notes, log, copy) = (Notes(folder.path().into()), folder.path().join("b.log"), folder.path().join("b.log.1"));
+            let (notes, log, copy) =
+                (Notes(folder.path().into()), folder.path().join("b.log"), folder.path().join("b.log.1"));
             fs::create_dir(notes.defects().0).unwrap();
-            let append = |text: &str| File::options().append(true).create(true).open(&log).unwrap().write_all(text.as_bytes()).unwrap();
+            let append = |text: &str| {
+                File::options().append(true).create(true).open(&log).unwrap().write_all(text.as_bytes()).unwrap()
+            };
             let rotate = || {
                 _ = fs::remove_file(&copy);
                 let text = fs::read(&log).unwrap();

@@ -66,8 +66,21 @@ impl Disks {
         let [inspector, janitor] = [(); 2].map(|()| Helper::new(&node.setup.volume));
         let has_lost_disk = node.notes.defects().all().iter().any(|it| it.has_lost_write());
         Self {
-            bricks, brick, blames, defects, has_new_defect, shards_changed, rewound, held_until, inspector, janitor,
-            has_lost_disk, was_failing, strikes, noted_error, thorough_at,
+            bricks,
+            brick,
+            blames,
+            defects,
+            has_new_defect,
+            shards_changed,
+            rewound,
+            held_until,
+            inspector,
+            janitor,
+            has_lost_disk,
+            was_failing,
+            strikes,
+            noted_error,
+            thorough_at,
         }
     }
 
@@ -90,7 +103,8 @@ impl Disks {
     pub fn read(&mut self, node: &mut Node<Linux>, generations: &mut Generations) -> Result<()> {
         (self.brick, self.blames, self.shards_changed) = (Brick::Down, false, None);
         node.host.workers.bricks.clear();
-        let answer = self.ask::<Vec<Result<Inspection>>>(generations.is_disk_stalled(), Errand::Inspect, &node.host.pace);
+        let answer =
+            self.ask::<Vec<Result<Inspection>>>(generations.is_disk_stalled(), Errand::Inspect, &node.host.pace);
         match answer.transpose()?.map(|it| it.into_iter().collect::<Result<Vec<_>>>()) {
             None => {}
             Some(Err(error)) => self.note_missing_disk(node, &error)?,
@@ -230,15 +244,23 @@ impl Disks {
             // An unclean replica gets a resync anyway. A result that arrives during that resync would cause a second one.
             let finds_leftovers = node.record.holder == Holder::Both && !node.state.unclean;
             let checks_key_blocks = is_thorough && node.counts_as_current();
-            let chores = Chores { host: node.setup.host.clone(), finds_leftovers, reserves_logs: is_thorough, checks_key_blocks };
+            let chores = Chores {
+                host: node.setup.host.clone(),
+                finds_leftovers,
+                reserves_logs: is_thorough,
+                checks_key_blocks,
+            };
             self.janitor.send(&self.bricks, Errand::Chores(chores));
         }
         if is_thorough {
             self.thorough_at = uptime() + seconds(60);
         }
         let becomes_indexed = are_equal && !node.host.stored.has(StoredFile::Indexed);
-        match (is_thorough || becomes_indexed).then(|| self.ask(false, Errand::CheckIndices, &node.host.pace)).flatten() {
-            Some(Ok(true)) if becomes_indexed => node.host.stored.write(StoredFile::Indexed, &lockstep::OrDash(&node.replica()).to_string()),
+        match (is_thorough || becomes_indexed).then(|| self.ask(false, Errand::CheckIndices, &node.host.pace)).flatten()
+        {
+            Some(Ok(true)) if becomes_indexed => {
+                node.host.stored.write(StoredFile::Indexed, &lockstep::OrDash(&node.replica()).to_string())
+            }
             Some(Ok(false)) => node.forget_indexed(),
             _ => Ok(()),
         }

@@ -1,1 +1,0 @@
-"""Talks to the bricks of GlusterFS, and reads what they store."""
