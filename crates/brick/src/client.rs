@@ -51,6 +51,9 @@ pub(crate) enum Op {
     Seek = 48,
 }
 
+/// The status, the requested attributes and the contents of a file.
+pub type Lookup = (File, Attributes, Option<Vec<u8>>);
+
 /// What to look for in a sparse file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Seek {
@@ -144,12 +147,7 @@ impl Brick {
 
     /// Like [`Self::find`], with the attributes that match the `patterns`, and with the contents if the file has at most
     /// `most_bytes`. Zeros stand in for what follows a bad sector. The root directory is the empty name in itself.
-    pub fn look_up(
-        &self,
-        name: &Name,
-        patterns: &[&[u8]],
-        most_bytes: u64,
-    ) -> Result<Option<(File, Attributes, Option<Vec<u8>>)>> {
+    pub fn look_up(&self, name: &Name, patterns: &[&[u8]], most_bytes: u64) -> Result<Option<Lookup>> {
         let (file, directory) = if name.text.is_empty() { (ROOT, Uuid::nil()) } else { (Uuid::nil(), name.directory) };
         let mut extra: Vec<_> = patterns.iter().map(|&it| (it, Value::Number(0))).collect();
         extra.extend(file.is_nil().then(|| (&b"gfid-req"[..], Value::Id(Uuid::new_v4()))));

@@ -21,7 +21,7 @@ use std::io;
 use rustix::io::Errno;
 use uuid::Uuid;
 
-pub use client::{Brick, Seek, Usage};
+pub use client::{Brick, Lookup, Seek, Usage};
 pub use file::{Attributes, Counters, Fields, File, Name, ROOT};
 pub use hosts::{GLUSTERD_PORT, addresses_of};
 pub use locks::Lock;

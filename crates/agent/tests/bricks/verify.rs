@@ -54,8 +54,8 @@ fn each_kind_of_difference_is_found_and_only_a_full_comparison_reads_contents() 
 fn acls_link_targets_and_sparse_files_are_compared_saved_and_repaired() {
     let pair = Pair::start();
     pair.write(
-        "mkdir folder; echo good >acl; ln -s good link; truncate -s 1G sparse; head -c 60K <(yes) >small
-        echo good | dd of=sparse bs=1M seek=300 conv=notrunc status=none; setfattr -n user.empty small",
+        "mkdir folder; echo good >acl; ln -s good link; truncate -s 64M sparse; head -c 60K <(yes) >small
+        echo good | dd of=sparse bs=1M seek=30 conv=notrunc status=none; setfattr -n user.empty small",
     );
     let acl = |user: u8| format!("0x0200000001000600ffffffff02000400{user:02x}00000004000400ffffffff{MASK_AND_OTHERS}");
     let allow = |user| {
@@ -75,7 +75,7 @@ fn acls_link_targets_and_sparse_files_are_compared_saved_and_repaired() {
     pair.on_brick(
         "node02",
         r#"setfattr -x user.empty small
-        echo evil | dd of=sparse bs=1M seek=700 conv=notrunc status=none
+        echo evil | dd of=sparse bs=1M seek=50 conv=notrunc status=none
         id=$(getfattr -h -e hex -n trusted.gfid link | sed -n 's/.*=//p'); handle=$(find .glusterfs -samefile link)
         rm link "$handle"; ln -s evil link; setfattr -h -n trusted.gfid -v "$id" link; ln -P link "$handle""#,
     );
@@ -85,8 +85,8 @@ fn acls_link_targets_and_sparse_files_are_compared_saved_and_repaired() {
     repair_with_resync(&pair, "overwrite /run/saved node01");
     assert_eq!(differences(&pair, "full"), [""; 0]);
     let saved = "cd /run/saved/*/set1/node02; readlink link; getfattr -de hex -m posix_acl acl folder | grep -o '0x.*'
-        stat -c %s sparse; test $(du -m sparse | cut -f 1) -lt 9; stat -c %a ../..";
-    assert_eq!(pair.sh(saved), format!("evil\n{0}\n{0}\n1073741824\n700", acl(8)));
+        stat -c %s sparse; test $(stat -c %b sparse) -lt 20000; stat -c %a ../..";
+    assert_eq!(pair.sh(saved), format!("evil\n{0}\n{0}\n67108864\n700", acl(8)));
 }
 
 #[test]
