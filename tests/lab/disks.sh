@@ -80,6 +80,22 @@ disks_lose_unsynced() {
   done
 }
 
+# lab root NODE stalls|works: a command in the node could not undo this, because it would hang too.
+lab_root() {
+  local dir option
+  need_made "${1-}"
+  dir=$(node_dir "$1")
+  case ${2-} in
+    stalls) option=--freeze ;;
+    works) option=--unfreeze ;;
+    *) die "usage: lab root NODE stalls|works" ;;
+  esac
+  node_lock "$1"
+  node_is_running "$1" || die "$1 is off"
+  # shellcheck disable=SC2016 # expanded by the inner shell
+  unshare --mount sh -ec 'mount "$1" "$2"; fsfreeze "$3" "$2"' sh "$(disk_device "$dir/vda.img")" "$dir/disk" "$option"
+}
+
 # Prints the loop devices of a node that have a mounted file system, in any namespace.
 disks_mounted() {
   local device

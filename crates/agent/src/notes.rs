@@ -62,6 +62,10 @@ pub enum Note {
     Refused,
     /// `PID.ATTEMPT` of a resource agent that wants to mount.
     Request,
+    /// When the daemon has stopped Corosync, in seconds since the boot.
+    Silenced,
+    /// The disk of the brick is left behind, because it keeps stalling.
+    Slow,
     /// A start is about to show whether the image mounts.
     Starting,
     State,
@@ -90,7 +94,8 @@ words!(Note: AcceptGaps "accept-gaps", Accepted "accepted", Answer "answer", Beh
     Disturbed "disturbed", Doubt "doubt", Dropped "dropped", Granted "granted", Guests "guests", Heartbeat "heartbeat",
     Locks "locks", LogPositions "log-positions", Loss "loss", Monitored "monitored", MountPoint "mount-point",
     Names "names", Pid "pid", Problem "problem", Progress "progress", Reason "reason", Refused "refused",
-    Request "request", Starting "starting", State "state", Stopped "stopped", Stuck "stuck", Suspect "suspect",
+    Request "request", Silenced "silenced", Slow "slow",
+    Starting "starting", State "state", Stopped "stopped", Stuck "stuck", Suspect "suspect",
     Trial "trial", Undecided "undecided", Uninspected "uninspected", Unmounted "unmounted", Unrepaired "unrepaired",
     Untouched "untouched", Watcher "watcher");
 

@@ -77,7 +77,11 @@ fn require_trust(authorities: &Path, chain: &str) -> io::Result<()> {
     let path = format!("/proc/{}/fd/{}", process::id(), file.as_raw_fd());
     #[expect(clippy::disallowed_methods, reason = "this crate runs on the nodes")]
     let mut openssl = Command::new("openssl");
-    openssl.args(["verify", "-purpose", "sslserver", "-trusted"]).arg(authorities).args(["-untrusted", &path, &path]);
+    openssl.args(["verify", "-auth_level", "2", "-purpose", "sslserver", "-trusted"]).arg(authorities).args([
+        "-untrusted",
+        &path,
+        &path,
+    ]);
     let output = openssl.output().map_err(|error| io::Error::other(format!("cannot run openssl: {error}")))?;
     if !output.status.success() {
         let text = String::from_utf8_lossy(&output.stderr);

@@ -8,8 +8,8 @@ use crate::{Brick, Malformed, OrDash, Record, Run, Step};
 /// It rises only if a field changes its meaning. A report without it has this version.
 const VERSION: &str = "1";
 
-/// Its text has the fields in this order, with commas between them, and then the version. A later release may add
-/// fields after that. [`crate::Facts`] describes the fields that have its names.
+/// Its text has the fields in this order, with commas between them, and the version before `ill`. A later release may
+/// add fields at the end. [`crate::Facts`] describes the fields that have its names.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Report {
     pub run: Run,
@@ -32,6 +32,10 @@ pub struct Report {
     pub behind: bool,
     pub indexed: bool,
     pub untouched: bool,
+    /// The system disk is read-only, or hangs.
+    pub ill: bool,
+    /// The disk of the brick has stalled within the last minute.
+    pub sluggish: bool,
 }
 
 impl FromStr for Report {
@@ -56,8 +60,13 @@ impl FromStr for Report {
             behind: next() == Ok("true"),
             indexed: next() == Ok("true"),
             untouched: next() == Ok("true"),
+            ill: false,
+            sluggish: false,
         };
-        if next().unwrap_or(VERSION) == VERSION { Ok(report) } else { Err(Malformed) }
+        if next().unwrap_or(VERSION) != VERSION {
+            return Err(Malformed);
+        }
+        Ok(Self { ill: next() == Ok("true"), sluggish: next() == Ok("true"), ..report })
     }
 }
 
@@ -66,7 +75,8 @@ impl fmt::Display for Report {
         let Self { run, echo, record: Record { epoch, holder, since }, brick, step, sealed, unclean, asks, .. } = self;
         write!(f, "{run},{},{epoch},{holder},{since},{brick},{step},{sealed},{unclean},{asks},", OrDash(echo))?;
         let Self { detached, inherited, doubts, rejects, behind, indexed, untouched, .. } = self;
-        write!(f, "{detached},{inherited},{doubts},{},{behind},{indexed},{untouched},{VERSION}", OrDash(rejects))
+        write!(f, "{detached},{inherited},{doubts},{},{behind},{indexed},{untouched},", OrDash(rejects))?;
+        write!(f, "{VERSION},{},{}", self.ill, self.sluggish)
     }
 }
 
@@ -79,9 +89,9 @@ mod tests {
 
     #[test]
     fn a_report_of_an_earlier_or_later_release_opens() {
-        for rest in ["", ",false,false", ",false,false,false,1", ",false,false,false,1,more"] {
+        for rest in ["", ",false,false", ",false,false,false,1", ",false,false,false,1,false,false,more"] {
             let report: Report = [OF_EVERY_RELEASE, rest].concat().parse().unwrap();
-            assert_eq!(report.to_string(), [OF_EVERY_RELEASE, ",false,false,false,1"].concat());
+            assert_eq!(report.to_string(), [OF_EVERY_RELEASE, ",false,false,false,1,false,false"].concat());
             assert_eq!((report.run.replica(), report.brick, report.asks), ("a1", Brick::Full, true));
         }
     }

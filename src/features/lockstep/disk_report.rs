@@ -29,8 +29,11 @@ impl DiskReport<'_> {
     /// Why the volume is degraded.
     pub(super) fn problem(&self) -> Option<String> {
         let Self { volume, node, health } = self;
-        let defect = health.defects.iter().max_by_key(|it| (it.obstacle.is_some(), it.is_gap, it.is_undecided))?;
         let (error, hint) = self.error();
+        let Some(defect) = health.defects.iter().max_by_key(|it| (it.obstacle.is_some(), it.is_gap, it.is_undecided))
+        else {
+            return health.is_slow.then(|| format!("{error}, so volume {volume} does without it for now: {hint}"));
+        };
         Some(match &defect.obstacle {
             None => format!("{error}, and volume {volume} is not repaired yet: {hint}"),
             Some(why) if defect.is_gap => format!(
@@ -46,10 +49,13 @@ impl DiskReport<'_> {
 
     pub(super) fn notices(&self) -> impl Iterator<Item = String> {
         let Self { volume, node, health } = self;
-        let repaired = health.last_error.as_ref().filter(|it| it.is_recent && health.defects.is_empty()).map(|_| {
-            let (error, hint) = self.error();
-            format!("{error}; volume {volume} has no known defect there now, but {hint}")
-        });
+        let repaired =
+            health.last_error.as_ref().filter(|it| it.is_recent && health.defects.is_empty() && !health.is_slow).map(
+                |_| {
+                    let (error, hint) = self.error();
+                    format!("{error}; volume {volume} has no known defect there now, but {hint}")
+                },
+            );
         let loss = health.last_loss.as_ref().filter(|it| it.is_recent).map(|loss| {
             format!(
                 "{} in volume {volume} may be outdated, because {node} lost that data at {} and had the only current \

@@ -17,6 +17,7 @@ mod drain;
 mod drill;
 mod failover;
 mod heal_gate;
+mod ill_nodes;
 mod images;
 mod incidents;
 mod ipv6;

@@ -1,5 +1,6 @@
 //! Causes random faults, often two within a second, while the database client and the witness write.
 
+use std::cmp::Reverse;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
@@ -11,7 +12,7 @@ use crate::lab::timing::lockstep::cluster::Cluster;
 use crate::lab::timing::lockstep::faults::Fault;
 
 /// The faults that a round can combine.
-const FAULTS: [Fault; 17] = [
+const FAULTS: [Fault; 21] = [
     Fault::PowerCut,
     Fault::LinkDown("storage"),
     Fault::DaemonHangs,
@@ -29,6 +30,10 @@ const FAULTS: [Fault; 17] = [
     Fault::UnitDies("corosync"),
     Fault::DiskStalls,
     Fault::UnitDies("bricklayer-lockstep-data00"),
+    Fault::RootIsReadOnly,
+    Fault::DiskCrawls,
+    Fault::RootStalls,
+    Fault::RecordIsEmptied,
 ];
 
 /// The random choices of one round. They follow from its number alone, so a series can continue at any round.
@@ -80,7 +85,7 @@ fn combine(cluster: &Cluster, number: u64, first: Fault, dice: &mut Dice) -> u64
     let place = |fault| (fault, if fault == Fault::DatabaseHangs { active } else { dice.pick(&[active, standby]) });
     let mut faults: Vec<_> = kinds.map(place).collect();
     // Other faults and repairs would hang on a stalled disk, so it begins last and ends first.
-    faults.sort_by_key(|(fault, _)| *fault == Fault::DiskStalls);
+    faults.sort_by_key(|(fault, _)| fault.stalls());
     let fencing = dice.pick(&["works", "works", "slow", "refuses"]);
     if dice.pick(&[true, false, false]) {
         scatter(lab, active);
@@ -93,13 +98,13 @@ fn combine(cluster: &Cluster, number: u64, first: Fault, dice: &mut Dice) -> u64
         dice.wait_up_to(1000);
     }
     // Some hangs must last long enough to be detected.
-    let hangs = matches!(first, Fault::DaemonHangs | Fault::DatabaseHangs | Fault::DiskStalls);
+    let hangs = first.stalls() > 0 || matches!(first, Fault::DaemonHangs | Fault::DatabaseHangs);
     dice.wait_up_to(if hangs { 50_000 } else { 12_000 });
     lab.set_hypervisor_mode("works");
     // If both nodes are off, neither can boot the other.
     lab.boot_all();
     // A brick starts only on working disks.
-    faults.sort_by_key(|(fault, _)| (*fault != Fault::DiskStalls, *fault == Fault::BrickDies));
+    faults.sort_by_key(|(fault, _)| (Reverse(fault.stalls()), *fault == Fault::BrickDies));
     for (fault, node) in &faults {
         fault.repair(lab, node);
     }

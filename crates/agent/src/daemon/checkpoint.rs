@@ -102,7 +102,7 @@ impl Checkpoints {
 
     /// Makes proposals, and confirms those of the peer, if the rules allow that.
     pub fn keep(&mut self, is_allowed: bool, is_steady: bool, syncer: &mut Helper, bricks: (&[PathBuf], &[Process])) {
-        let synced = syncer.take_answer::<()>();
+        let flush = syncer.take_answer::<()>();
         if !is_allowed {
             (self.proposal, self.peer_proposal, self.syncing_for, self.propose_at) = Default::default();
             return;
@@ -111,7 +111,7 @@ impl Checkpoints {
             self.proposal = Some(format!("{}.{:016x}", file_time(), Uuid::new_v4().as_u64_pair().1));
             self.propose_at = uptime() + INTERVAL;
         }
-        match synced {
+        match flush {
             Some(Ok(())) => self.confirmation = self.syncing_for.take(),
             None if !syncer.is_busy() && self.peer_proposal.is_some() && self.peer_proposal != self.confirmation => {
                 syncer.send(bricks.0, Errand::Flush(bricks.1.to_vec()));

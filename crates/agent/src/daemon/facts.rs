@@ -9,6 +9,7 @@ use super::guests;
 use super::rounds::Daemon;
 use super::state::Reach;
 use super::stored::StoredFile;
+use super::system_disk::Health;
 use crate::error::Result;
 use crate::notes::{Defect, Note};
 use crate::system::processes::Process;
@@ -21,6 +22,7 @@ impl Daemon {
     pub fn gather(&mut self) -> Result<Situation> {
         let began = uptime();
         self.node.host.workers.look();
+        self.system_disk.read();
         self.disks.read(&mut self.node, &mut self.generations)?;
         self.cluster.read_run(&mut self.node, self.disks.rewound, self.generations.own)?;
         self.disks.rewound = false;
@@ -32,6 +34,7 @@ impl Daemon {
 
         let mut now = Situation { facts: Facts { peer, ..self.own_facts() }, peer: report, ..Situation::default() };
         self.read_report(&mut now);
+        self.disks.read_stalls(&self.node, &self.generations, &mut now)?;
         self.read_client(&mut now);
         self.read_resync(&mut now.facts);
         self.read_trial(&mut now.facts)?;
@@ -171,6 +174,8 @@ impl Daemon {
             behind: self.is_behind,
             indexed: facts.indexed,
             untouched: facts.untouched,
+            ill: self.system_disk.health != Health::Working,
+            sluggish: self.disks.stalls.is_sluggish(uptime()),
         })
     }
 }

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, to_value};
 
 use super::disk::{chores, inspection, logs};
-use super::stored::overwrite;
+use super::stored::{Stored, overwrite};
 use crate::error::{Outcome, Result};
 use crate::layout::GENERATION;
 use crate::notes::Notes;
@@ -31,6 +31,7 @@ pub enum Errand {
     /// Answers whether the indices of the bricks outlast a power cut.
     CheckIndices,
     WriteGeneration(String),
+    ProbeSystemDisk,
     /// It has the processes of the bricks.
     Flush(Vec<Process>),
     FindGaps {
@@ -57,6 +58,7 @@ impl Request {
             }
             Errand::CheckIndices => return Ok(bricks.all(|it| inspection::has_durable_index(it)).into()),
             Errand::WriteGeneration(line) => bricks.try_for_each(|it| overwrite(&it.join(GENERATION), line))?,
+            Errand::ProbeSystemDisk => Stored::of(&self.volume).probe()?,
             Errand::Flush(processes) => bricks.try_for_each(|it| flush(it, processes, &notes))?,
             Errand::FindGaps { is_thorough } => {
                 bricks

@@ -21,6 +21,7 @@ mod rounds;
 mod setup;
 mod state;
 mod stored;
+mod system_disk;
 #[cfg(test)]
 mod tests;
 mod workers;

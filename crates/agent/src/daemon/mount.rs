@@ -10,14 +10,14 @@ use rustix::fs::OFlags;
 use rustix::process::Signal;
 
 use super::cluster::attributes;
-use super::setup::{control_group, mounted_bricks};
+use super::setup::{control_group, group_name, mounted_bricks};
 use crate::error::{Kind, Result};
 use crate::layout::{DIRTY_INDEX, DIRTY_KEY, counters, handle, ids_in};
 use crate::notes::{Note, Notes};
 use crate::system::commands::{Run, abandon, command, exit_status, user_program, wait_within};
 use crate::system::processes::{self, Process};
 use crate::system::time::{millis, seconds, within};
-use crate::system::{calls, files, log, mounts, say};
+use crate::system::{calls, files, log, mounts, say, units};
 
 const ERROR: u8 = 1;
 const ATTEMPTS: u64 = 10;
@@ -134,12 +134,15 @@ impl VolumeMount {
     /// Pacemaker can try the other node only after this start has ended. So it fails if the gate stays closed.
     fn await_permission(&self, request: &str) -> Result<()> {
         let notes = self.notes();
+        let daemon = |name| notes.parse(Note::Pid).map(Process).filter(|it| it.has_name(name));
+        // An upgrade has yet to restart the daemon of an earlier release, which would serve a wrong volfile.
+        if daemon("lockstep").is_some() {
+            units::systemctl(&["restart", &format!("{}.service", group_name(&self.volume))])?;
+        }
         notes.write(Note::MountPoint, self.directory.display())?;
         notes.remove(&[Note::Granted])?;
         notes.write(Note::Request, request)?;
-        if let Some(daemon) = notes.parse(Note::Pid).map(Process).filter(|it| it.has_name("bricklayer-agent")) {
-            _ = daemon.signal(Signal::USR1);
-        }
+        _ = daemon("bricklayer-agent").map(|it| it.signal(Signal::USR1));
         let mut closed = 0;
         while !within(seconds(1), || notes.read(Note::Granted) == request) {
             closed = if attributes::query(&format!("healgate-{}", self.volume), None).as_deref() == Some("0") {

@@ -28,6 +28,7 @@ use super::node::Node;
 use super::repairs::Repairs;
 use super::setup::Setup;
 use super::stored::{Stored, StoredFile};
+use super::system_disk::SystemDisk;
 use crate::error::{Kind, Result};
 use crate::layout::read_graph;
 use crate::notes::Note;
@@ -37,7 +38,7 @@ use crate::system::{files, log};
 
 /// After an action, the next one often follows within this time.
 const QUICK_TIME: Duration = seconds(5);
-/// An action needs an answer of Pacemaker that is at most this old.
+/// An action needs an answer of Pacemaker that was at most this old when its round began.
 const OLDEST_VIEW: Duration = seconds(1);
 const RARE_INTERVAL: Duration = seconds(10);
 
@@ -48,6 +49,7 @@ pub struct Daemon {
     pub generations: Generations,
     pub cluster: Cluster,
     pub links: Links,
+    pub system_disk: SystemDisk,
     pub asks: bool,
     pub is_behind: bool,
     pub has_guest: bool,
@@ -91,7 +93,6 @@ pub fn run(setup: Setup) -> Result<()> {
 
     let mut daemon = Daemon::start(setup)?;
     while !must_end.load(SeqCst) {
-        daemon.node.host.pace.beat();
         let next = daemon.round().unwrap_or_else(|error| {
             daemon.log_failure("round", &error);
             // It has not taken the results that would end a wait.
@@ -131,6 +132,7 @@ impl Daemon {
             generations: Generations::new(&volume),
             cluster: Cluster::new(),
             links: Links::default(),
+            system_disk: SystemDisk::new(&volume),
             asks: false,
             is_behind: false,
             has_guest: false,
@@ -171,11 +173,14 @@ impl Daemon {
             .bricks(&graph)
             .ok_or_else(|| Kind::Other.because("the volume does not have two replicas on these hosts"))?;
         (self.node.host.client.graph, self.disks.bricks) = (graph, bricks);
+        // Without its volume, the daemon has no heartbeat, and so `status` distrusts its last report.
+        self.node.host.pace.beat();
         let is_rare = uptime() >= self.check_at;
         if is_rare {
             self.check_at = uptime() + RARE_INTERVAL;
             _ = files::make_folder(&self.node.host.client.group);
             _ = self.node.checkpoints.watch_clock(&self.node.setup.volume);
+            self.node.host.pace.beat();
             self.node.addresses = self.resolver.addresses(&self.node.notes, &self.node.setup, !self.is_calm);
         }
         self.note_suspicion()?;
@@ -183,11 +188,13 @@ impl Daemon {
         if self.node.record.holder == Holder::None && self.node.host.client.has_plain_mount() {
             return Err(Kind::Busy.because("the volume is mounted without lockstep"));
         }
+        let began = uptime();
         let now = self.gather()?;
         let decision = decide(&now.facts);
-        if decision.action.is_some() && self.cluster.viewed_at.take_if(|it| uptime() > *it + OLDEST_VIEW).is_some() {
+        if decision.action.is_some() && self.cluster.viewed_at.take_if(|it| *it + OLDEST_VIEW < began).is_some() {
             return Ok(Next::Now);
         }
+        let decision = self.system_disk.make_way(&now, decision, self.cluster.is_spare());
         let has_news = self.keep_up(&now, &decision, is_rare)?;
         Ok(if self.act(&now, &decision) || has_news { Next::Now } else { self.next(&now.facts) })
     }
@@ -231,7 +238,7 @@ impl Daemon {
         self.node.host.workers.drop_stale_job(decision.action, facts.brick == Brick::Down);
         _ = self.keep_healer(decision);
         if self.has_guest {
-            guests::answer(&self.node.notes, &self.node.setup, facts)?;
+            _ = guests::answer(&self.node.notes, &self.node.setup, facts);
         }
         if let Some(report) = self.report(now).filter(|_| self.cluster.runs()) {
             self.publisher.publish(&self.node, &self.cluster.view, facts, &report, decision.gate);

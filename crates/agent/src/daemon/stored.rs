@@ -7,9 +7,10 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use lockstep::{Malformed, Record, ReplicaId, words};
-use rustix::fs::OFlags;
+use rustix::fs::{Access, OFlags, access};
+use rustix::io::Errno;
 
-use crate::error::{NO_SUCH_PATH, Outcome, Result, fail};
+use crate::error::{Outcome, Result, fail};
 use crate::system::{files, log};
 
 const SECTOR_BYTES: u64 = 512;
@@ -52,14 +53,32 @@ impl Stored {
         self.path(file).exists()
     }
 
+    /// No node can do without these two, so each has a copy. That is written first, and so is never the older one.
+    fn copy_of(&self, file: StoredFile) -> Option<PathBuf> {
+        [StoredFile::Record, StoredFile::Identity].contains(&file).then(|| self.path(format_args!("{file}.copy")))
+    }
+
     /// `None` only if it does not exist.
     fn read<T: FromStr>(&self, file: StoredFile) -> Result<Option<T>> {
         let path = self.path(file);
-        let Some(bytes) = fs::read(&path).at(&path).unless(NO_SUCH_PATH)? else { return Ok(None) };
-        let Ok(value) = String::from_utf8_lossy(&bytes).parse() else {
+        if files::status(&path)?.is_none() {
+            return Ok(None);
+        }
+        let Some(value) =
+            [path.clone()].into_iter().chain(self.copy_of(file)).find_map(|it| files::read_text(it).parse().ok())
+        else {
             fail!("{} is damaged, or was written by a newer version of bricklayer", path.display());
         };
         Ok(Some(value))
+    }
+
+    pub fn is_read_only(&self) -> bool {
+        access(&self.0, Access::WRITE_OK) == Err(Errno::ROFS)
+    }
+
+    /// Waits for the disk.
+    pub fn probe(&self) -> Result<()> {
+        overwrite(&self.path("probe"), "")
     }
 
     pub fn record(&self) -> Result<Record> {
@@ -73,18 +92,31 @@ impl Stored {
 
     /// An earlier daemon may have been killed before its sync.
     pub fn open(&self) -> Result<()> {
-        files::make_folder(&self.0)?;
+        // Even an attempt to create it would wait for a disk that hangs.
+        if !self.0.is_dir() {
+            files::make_folder(&self.0)?;
+        }
         files::entries(&self.0)?.try_for_each(|entry| files::sync(entry?.path()))?;
         self.0.ancestors().take(4).try_for_each(files::sync)?;
-        // The record of an earlier release is too short to be overwritten on a full disk.
-        if self.has(StoredFile::Record) && !is_one_sector(&self.path(StoredFile::Record)) {
-            _ = self.write(StoredFile::Record, &self.record()?.to_string());
+        self.mend::<Record>(StoredFile::Record)?;
+        self.mend::<Identity>(StoredFile::Identity)
+    }
+
+    /// An earlier release has left no copy, and a file that is too short to be overwritten on a full disk.
+    fn mend<T: FromStr + Display>(&self, file: StoredFile) -> Result<()> {
+        let Some(text) = self.read::<T>(file)?.map(|it| it.to_string()) else { return Ok(()) };
+        let is_whole = |path: PathBuf| files::read_text(path) == padded(&text);
+        if !is_whole(self.path(file)) || !self.copy_of(file).is_some_and(is_whole) {
+            _ = self.write(file, &text);
         }
         Ok(())
     }
 
     /// A power cut leaves the old or the new text. After a failure, the file has the old one.
     pub fn write(&self, file: StoredFile, text: &str) -> Result<()> {
+        if let Some(copy) = self.copy_of(file) {
+            overwrite(&copy, text).or_else(|_| files::remove(&copy).and_then(|_| files::sync(&self.0)))?;
+        }
         let (path, draft) = (self.path(file), self.path(format_args!("{file}.new")));
         let replaced = files::remove(&draft)
             .and_then(|_| overwrite(&draft, text))
@@ -102,6 +134,7 @@ impl Stored {
 
     /// Returns whether it has existed.
     pub fn remove(&self, file: StoredFile) -> Result<bool> {
+        self.copy_of(file).filter(|it| it.exists()).map(files::remove).transpose()?;
         let has_existed = self.has(file) && files::remove(self.path(file))?;
         if has_existed {
             exit_unless(files::sync(&self.0));
@@ -122,8 +155,12 @@ fn is_one_sector(path: &Path) -> bool {
     path.metadata().is_ok_and(|it| it.len() == SECTOR_BYTES)
 }
 
+fn padded(text: &str) -> String {
+    format!("{text:511}\n")
+}
+
 fn write_sector(file: &fs::File, text: &str) -> std::io::Result<()> {
-    file.write_all_at(format!("{text:511}\n").as_bytes(), 0).and_then(|()| file.sync_data())
+    file.write_all_at(padded(text).as_bytes(), 0).and_then(|()| file.sync_data())
 }
 
 /// Writes one sector in place, and waits for the disk. That needs no free space.
@@ -164,5 +201,24 @@ mod tests {
         fs::create_dir(&block).unwrap();
         stored.write(StoredFile::Record, "1 9 both 6").unwrap();
         assert_eq!(text(), "1 9 both 6");
+    }
+
+    #[test]
+    fn a_damaged_record_comes_back_from_its_copy_and_never_counts_as_missing() {
+        let folder = tempfile::tempdir().unwrap();
+        let stored = Stored(folder.path().join("a/b/c/d"));
+        stored.open().unwrap();
+        stored.write(StoredFile::Record, "1 8 node01@a1 5").unwrap();
+        for (name, damage) in [("record", ""), ("record.copy", ""), ("record", "\0\0\0"), ("record.copy", "1 8")] {
+            fs::write(stored.path(name), damage).unwrap();
+            stored.open().unwrap();
+            assert_eq!(stored.record().unwrap().epoch, 8);
+        }
+        for name in ["record", "record.copy"] {
+            fs::write(stored.path(name), "").unwrap();
+        }
+        assert!(stored.open().is_err() && stored.record().is_err());
+        stored.remove(StoredFile::Record).unwrap();
+        assert_eq!((stored.record(), stored.path("record.copy").exists()), (Ok(Record::default()), false));
     }
 }

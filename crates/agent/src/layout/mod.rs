@@ -15,7 +15,7 @@ use brick::volfile::{self, Graph};
 use rustix::fs::OFlags;
 use uuid::Uuid;
 
-use self::header::{HEADER_BYTES, Header, ImageState};
+use self::header::HEADER_BYTES;
 use crate::error::{NO_SUCH_PATH, Outcome, Result, fail};
 use crate::system::files;
 
@@ -91,8 +91,10 @@ impl Image {
     pub fn of_brick(root: &Path) -> Result<Option<Self>> {
         let path = root.join(DISK);
         let Some(disk) = files::open(&path, OFlags::RDONLY).unless(NO_SUCH_PATH)? else { return Ok(None) };
-        let header = Header::parse(&files::read_at(&disk, 0, HEADER_BYTES).at(&path)?);
-        let size = header.filter(|it| it.state != ImageState::New).map(|it| it.size);
+        let sector = files::read_at(&disk, 0, HEADER_BYTES).at(&path)?;
+        // Its other fields may be damaged, or be those of a later release.
+        let header = serde_json::from_slice::<serde_json::Value>(&sector).unwrap_or_default();
+        let size = header["size"].as_u64().filter(|_| header["state"] != "new");
         Ok(id_of(&path)?.zip(size).map(|(id, size)| Self { id, size }))
     }
 

@@ -27,7 +27,7 @@ fn windows(size: u64) -> impl Iterator<Item = Range<u64>> {
     (0..size.div_ceil(WINDOW)).map(move |number| number * WINDOW..size.min((number + 1) * WINDOW))
 }
 
-/// A file on this node's disk.
+/// A file on this node's disk. It is opened for each window, so that the work ends if the service deletes it.
 struct Source<'a> {
     replica: &'a Replica,
     id: Uuid,
@@ -86,8 +86,8 @@ impl<'a> Source<'a> {
 }
 
 pub fn are_equal(replica: &Replica, file: Uuid, size: u64, progress: &Progress) -> Result<bool> {
-    let Ok(source) = Source::open(replica, file) else { return Ok(false) };
     for window in windows(size) {
+        let Ok(source) = Source::open(replica, file) else { return Ok(false) };
         for block in source.written(&window, BLOCK)? {
             match source.read(&block)? {
                 Some(data) if data.is_empty() || source.is_on_peer(block.start, &data)? => {}
@@ -105,8 +105,8 @@ pub fn are_equal(replica: &Replica, file: Uuid, size: u64, progress: &Progress) 
 pub fn copy(replica: &Replica, file: Uuid, progress: &Progress, takes_locks: bool) -> Result<File> {
     let (peer, lock) = (&replica.peer, || takes_locks.then(|| replica.lock_data(file)).transpose());
     let first_lock = lock()?;
-    let source = Source::open(replica, file)?;
-    let (status, old_size) = (source.file.metadata()?, peer.get_id(file)?.size);
+    let handle = replica.handle(file);
+    let (status, old_size) = (handle.symlink_metadata().at(&handle)?, peer.get_id(file)?.size);
     if replica.key_blocks_in(&status).iter().any(KeyBlock::is_damaged) {
         replica.notes.defects().add(Defect::Damaged)?;
         fail!("this node's disk has damaged a block of the image");
@@ -125,7 +125,7 @@ pub fn copy(replica: &Replica, file: Uuid, progress: &Progress, takes_locks: boo
 
     let (mut is_complete, mut end) = (true, 0);
     for window in windows(size) {
-        let _lock = lock()?;
+        let (_lock, source) = (lock()?, Source::open(replica, file)?);
         // Before its first data, the stale replica would only compute checksums of zeros.
         let blank_end =
             if window.start + BLOCK < old_size { peer.next_data(file, window.start)? } else { window.start };

@@ -56,8 +56,11 @@ impl Entry {
             return Ok(Self { id: *id, digest, size, modified_ms: 0 });
         }
         let (digest, has_times) = digest_of(inode).unwrap_or_else(|_| (Uuid::new_v4().into_bytes(), true));
-        let modified_ms =
-            if has_times { 0 } else { status.mtime().saturating_mul(1000) + status.mtime_nsec() / 1_000_000 };
+        let modified_ms = if has_times {
+            0
+        } else {
+            status.mtime().saturating_mul(1000).saturating_add(status.mtime_nsec() / 1_000_000)
+        };
         Ok(Self { id: *id, digest, size, modified_ms })
     }
 

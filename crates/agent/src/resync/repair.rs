@@ -15,7 +15,7 @@ use uuid::Uuid;
 use super::contents::BLOCK;
 use super::marks::Index;
 use super::replica::Replica;
-use super::sectors::{CHANGING, DiskFile, SECTOR};
+use super::sectors::{self, DiskFile, SECTOR};
 use super::{gaps, refill, scans};
 use crate::error::{Kind, NO_SUCH_PATH, Outcome, Result, fail};
 use crate::layout::key_blocks::{self, KeyBlock};
@@ -47,13 +47,15 @@ pub struct Sides {
 }
 
 pub fn repair(replicas: &[Replica], notes: &Notes, sides: Sides) -> Result<()> {
-    exit_on_termination(1, || CHANGING.lock())?;
+    exit_on_termination(1, sectors::finish_changes)?;
     let (defects, accepted) = (notes.defects(), notes.read(Note::Accepted));
     let accepted: Vec<Defect> = accepted.split(' ').take(1).flat_map(|it| it.split(',')).flat_map(str::parse).collect();
     let (due, mut undecided, mut failure) = (defects.taken(), Vec::new(), None);
     // Otherwise, the kernel would report the same error to the next sync, and so end the resync that follows.
     if due.iter().any(|it| it.has_lost_write()) {
-        replicas.iter().for_each(|it| _ = it.sync());
+        for replica in replicas {
+            _ = replica.sync();
+        }
     }
     // The healer writes to a stale replica without locks, so its unreadable blocks wait until it is current.
     let waits = |it: &Defect| sides.is_stale && matches!(it, Defect::Read(_) | Defect::Gaps | Defect::Damaged);
@@ -162,6 +164,7 @@ impl FileRepair<'_> {
             let mut sectors = Vec::new();
             for (at, length) in self.sectors(offset)?.into_iter().filter(|(at, _)| rewrites_all || bad.contains_key(at))
             {
+                sectors::require_time()?;
                 sectors.push(match (self.disk.read(at, length), spares.get(&at)) {
                     (Some(own), _) => (at, own),
                     (None, Some(spare)) => {
@@ -251,6 +254,7 @@ impl FileRepair<'_> {
     }
 
     fn write(&self, offset: u64, data: &[u8]) -> Result<()> {
+        sectors::require_time()?;
         if self.disk.write(offset, data) {
             return Ok(());
         }

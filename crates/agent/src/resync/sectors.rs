@@ -5,10 +5,12 @@ use std::os::fd::AsRawFd;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 
 use rustix::fs::{Advice, OFlags, XattrFlags, fadvise, fsetxattr};
 
-use crate::error::Result;
+use crate::error::{Result, fail};
 use crate::system::calls;
 use crate::system::files::{self, PAGE, Pages};
 
@@ -16,7 +18,22 @@ pub const SECTOR: u64 = PAGE as u64;
 pub const CAPABILITIES: &str = "security.capability";
 
 /// The process must not end while a thread has this, because the status of a file is then wrong.
-pub static CHANGING: Mutex<()> = Mutex::new(());
+static CHANGING: Mutex<()> = Mutex::new(());
+static IS_ENDING: AtomicBool = AtomicBool::new(false);
+
+/// Makes [`require_time`] fail, and waits until the status of each file is right.
+pub fn finish_changes() -> impl Sized {
+    IS_ENDING.store(true, Relaxed);
+    CHANGING.lock()
+}
+
+/// A failing disk can need seconds for each sector.
+pub fn require_time() -> Result<()> {
+    if IS_ENDING.load(Relaxed) {
+        fail!(Busy: "the repair was stopped");
+    }
+    Ok(())
+}
 
 pub struct DiskFile {
     path: PathBuf,

@@ -31,5 +31,5 @@ pub fn start_transient(
     let mut command = command!("systemd-run", "--quiet", "--collect", format!("--unit={unit}"));
     command.args(properties.iter().map(|it| format!("--property={it}"))).arg("--");
     // systemd would expand a variable.
-    command.args(words.into_iter().map(|it| it.as_ref().replace('$', "$$"))).run_within(seconds(25)).map(drop)
+    command.args(words.into_iter().map(|it| it.as_ref().replace('$', "$$"))).run_within(seconds(10)).map(drop)
 }

@@ -116,6 +116,8 @@ impl Report {
             behind: false,
             indexed: false,
             untouched: false,
+            ill: false,
+            sluggish: false,
         }
     }
 }

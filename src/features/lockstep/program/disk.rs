@@ -17,6 +17,8 @@ pub struct DiskHealth {
     pub is_unmountable: bool,
     /// Whether nothing on this node has written to the volume since both replicas were current.
     pub is_untouched: bool,
+    /// Whether the disk is left behind, because it keeps stalling.
+    pub is_slow: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,6 +47,7 @@ impl DiskHealth {
                 "disk" => health.last_error = DiskEvent::parse(value),
                 "loss" => health.last_loss = DiskEvent::parse(value),
                 "unmountable" => health.is_unmountable = true,
+                "slow" => health.is_slow = true,
                 "untouched" => health.is_untouched = true,
                 "defect" => {
                     let (name, obstacle) = value.split_once(' ').unwrap_or((value, ""));

@@ -20,6 +20,7 @@ for name in disk loss; do
   fi
 done
 if [ -e "/var/lib/bricklayer/lockstep/$1/unmountable" ]; then printf 'unmountable\t-\n'; fi
+if [ -e "$volatile/slow" ]; then printf 'slow\t-\n'; fi
 if [ -e "$volatile/untouched" ]; then printf 'untouched\t-\n'; fi
 if { read -r _ line <"$volatile/undecided"; } 2>/dev/null && [ -n "$line" ]; then
   printf 'defect\tundecided %s\n' "$line"

@@ -22,6 +22,8 @@ import ctypes, os
 libc, PIDFD_GETFD = ctypes.CDLL(None), 438
 timer = libc.syscall(PIDFD_GETFD, os.pidfd_open($(cat /run/bricklayer/lockstep-data00/watcher)), 0, 0)
 libc.timerfd_settime(timer, 0, (ctypes.c_long * 4)(0, 0, 0, 1), None)""#;
+const CRAWL: &str = "while fsfreeze --freeze /glvol00; do sleep 14; fsfreeze --unfreeze /glvol00; sleep 0.2; done";
+const RECORD: &str = "/var/lib/bricklayer/lockstep/data00/record";
 const BOOT_ID: &str = "cat /proc/sys/kernel/random/boot_id";
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -44,12 +46,28 @@ pub enum Fault {
     DatabaseHangs,
     /// The disk of the brick completes no write.
     DiskStalls,
+    /// It completes writes only for a moment every 14 s.
+    DiskCrawls,
     RootIsFull,
+    RootIsReadOnly,
+    /// The system disk completes no write.
+    RootStalls,
+    /// The node's record is emptied, and its daemon starts again.
+    RecordIsEmptied,
     /// A file that is written through the node's mount fills all bricks, or the image.
     VolumeIsFull,
 }
 
 impl Fault {
+    /// How much of a node it makes hang: nothing, the disk of the brick, or all commands.
+    pub fn stalls(self) -> u8 {
+        match self {
+            Self::DiskStalls | Self::DiskCrawls => 1,
+            Self::RootStalls => 2,
+            _ => 0,
+        }
+    }
+
     /// Does nothing if an earlier fault has turned the node off.
     pub fn cause(self, lab: &Lab, node: &str) {
         let command = match self {
@@ -72,6 +90,10 @@ impl Fault {
             Self::DaemonHangs => format!("{SIGNAL_DAEMON} STOP"),
             Self::DatabaseHangs => "kill -STOP $(pidof postgres)".into(),
             Self::DiskStalls => "mountpoint -q /glvol00 && fsfreeze --freeze /glvol00".into(),
+            Self::DiskCrawls => format!("mountpoint -q /glvol00 && systemd-run --collect -u crawl sh -c '{CRAWL}'"),
+            Self::RootIsReadOnly => "mount --bind -o ro /var/lib /var/lib".into(),
+            Self::RootStalls => return drop(lab.run(&["root", node, "stalls"])),
+            Self::RecordIsEmptied => format!("truncate -c -s 0 {RECORD} && {SIGNAL_DAEMON} KILL"),
             Self::RootIsFull => "fallocate -l 16G /filler; head -c 1G /dev/zero >>/filler2; sync -f /etc".into(),
             Self::VolumeIsFull => format!("{IS_MOUNTED} || exit\n{FILL_VOLUME}"),
         };
@@ -88,10 +110,14 @@ impl Fault {
             | Self::Reboot
             | Self::ClockIsSet
             | Self::BrickIsReset
+            | Self::RecordIsEmptied
             | Self::UnitDies(_) => {}
             Self::DaemonHangs => drop(lab.try_sh(node, &format!("{SIGNAL_DAEMON} CONT"))),
             Self::DatabaseHangs => drop(lab.try_sh(node, "kill -CONT $(pidof postgres)")),
             Self::DiskStalls => drop(lab.try_sh(node, "fsfreeze --unfreeze /glvol00")),
+            Self::DiskCrawls => drop(lab.try_sh(node, "systemctl stop crawl; fsfreeze --unfreeze /glvol00")),
+            Self::RootIsReadOnly => drop(lab.try_sh(node, "umount --lazy /var/lib")),
+            Self::RootStalls => drop(lab.run(&["root", node, "works"])),
             Self::RootIsFull => lab.wait_until(node, FREE_ROOT),
             Self::VolumeIsFull => {
                 let delete = format!("{IS_MOUNTED} && rm -f /gldata00/filler");

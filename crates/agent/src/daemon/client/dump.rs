@@ -59,7 +59,7 @@ impl Dump {
             match pair {
                 ("op", value) => operation = value,
                 ("translator", name) => {
-                    is_replication = name.rsplit_once("-replicate-").is_some_and(|it| it.1.parse::<u32>().is_ok())
+                    is_replication = name.rsplit_once("-replicate-").is_some_and(|it| it.1.parse::<u32>().is_ok());
                 }
                 ("complete", "0") if is_replication && operation != "LK" => return false,
                 _ => {}

@@ -1,4 +1,4 @@
-//! Reads and closes the TCP sockets of this node, as `ss` does (sock_diag(7)).
+//! Reads and closes the TCP sockets of this node, as `ss` does (`sock_diag(7)`).
 
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;

@@ -1,8 +1,9 @@
 //! What the daemon reads in the CIB.
 
-use lockstep::Report;
+use lockstep::{Holder, Report};
 use roxmltree::{Document, Node};
 
+use super::fencing;
 use crate::daemon::setup::Setup;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -26,6 +27,10 @@ pub struct View {
     /// Whether a start of any resource has failed on this node.
     pub has_failed_start: bool,
     pub dc: Option<String>,
+    /// Whether Pacemaker fences a lost node.
+    pub fences: bool,
+    /// Whether each volume of this node has two current replicas.
+    pub has_two_replicas_of_all: bool,
 }
 
 fn membership(state: Node<'_, '_>) -> Membership {
@@ -54,6 +59,9 @@ impl View {
             pairs(state).find(|it| it.0 == format!("{kind}-{}", setup.volume)).map(|it| it.1.to_owned())
         };
         let dc = document.root_element().attribute("dc-uuid").and_then(|id| state_with("id", id)?.attribute("uname"));
+        let settings = document.descendants().find(|it| it.has_tag_name("crm_config"));
+        let property = |name: &str| pairs(settings).find(|it| it.0 == name).map_or("unset", |it| it.1).to_lowercase();
+        let mut reports = pairs(own).filter(|it| it.0.starts_with("lockstep-")).flat_map(|it| it.1.parse::<Report>());
         Some(Self {
             peer: peer.map(membership).unwrap_or_default(),
             peer_report: value(peer, "lockstep").and_then(|it| it.parse().ok()),
@@ -61,6 +69,8 @@ impl View {
             gate: value(own, "healgate"),
             has_failed_start: pairs(own).any(|(name, _)| name.starts_with("fail-count-") && name.ends_with("#start_0")),
             dc: dc.map(str::to_owned),
+            fences: matches!(fencing::method(|name| Ok(property(name))), Ok(Some(_))),
+            has_two_replicas_of_all: reports.all(|it| it.record.holder == Holder::Both),
         })
     }
 }

@@ -18,7 +18,7 @@ pub fn fence(peer: &str) -> Result<()> {
 }
 
 /// Whoever has turned Pacemaker's fencing off does not want this either.
-fn method(property: impl Fn(&str) -> Result<String>) -> Result<Option<&'static str>> {
+pub fn method(property: impl Fn(&str) -> Result<String>) -> Result<Option<&'static str>> {
     let is_off = ["true", "on", "yes", "y", "1"].contains(&&*property("maintenance-mode")?)
         || ["false", "off", "no", "n", "0"].contains(&&*property("stonith-enabled")?);
     let stays_off = ["off", "poweroff"].contains(&&*property("stonith-action")?);

@@ -23,6 +23,9 @@ use crate::system::processes::Process;
 use crate::system::time::{seconds, uptime};
 use crate::system::{files, units};
 
+/// The sign of a change cannot show that Pacemaker hangs.
+const LONGEST_REUSE: Duration = seconds(60);
+
 /// A process that is known to be the same as long as it has this start time.
 #[derive(Clone, Copy)]
 struct Started(Process, u64);
@@ -60,6 +63,11 @@ impl Cluster {
         self.pacemaker.is_some()
     }
 
+    /// Whether the peer would fence this node, and no volume needs it. `None` if Pacemaker does not answer.
+    pub fn is_spare(&self) -> Option<bool> {
+        (self.viewed_at.is_some() || !self.runs()).then_some(self.view.fences && self.view.has_two_replicas_of_all)
+    }
+
     pub fn has_changed(&self) -> bool {
         self.changes.is_signalled()
     }
@@ -84,11 +92,11 @@ impl Cluster {
     /// Queries the CIB, unless it is known not to have changed. Returns whether it has done so.
     pub fn read_cib(&mut self, node: &Node<Linux>) -> bool {
         if !self.runs() {
-            self.view = View::default();
+            (self.view, self.changes) = Default::default();
             return false;
         }
         // This precedes the query, so that no change gets lost between the two.
-        if self.changes.take().is_some_and(|has_changed| !has_changed) && self.viewed_at.is_some() {
+        if self.changes.is_quiet() && self.viewed_at.is_some_and(|it| uptime() < it + LONGEST_REUSE) {
             return false;
         }
         let began = uptime();

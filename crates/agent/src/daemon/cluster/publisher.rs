@@ -73,14 +73,14 @@ fn forget_failed_start(node: &Node<Linux>, view: &View, facts: &Facts, is_open: 
         (Mode::Alone, Current::Peer) => facts.peer_link != Link::Ok,
         _ => !facts.reaches_both(),
     };
-    let note = match facts.client {
+    let failed_start = match facts.client {
         Phase::None if is_open => Note::Unmounted,
         Phase::None => return Ok(()),
         _ if !is_open || lacks_brick => return node.notes.set(Note::Disturbed),
         Phase::Mounted if view.has_failed_start => Note::Monitored,
         _ => return Ok(()),
     };
-    let resource = if node.notes.has(Note::Disturbed) { node.notes.read(note) } else { String::new() };
+    let resource = if node.notes.has(Note::Disturbed) { node.notes.read(failed_start) } else { String::new() };
     if resource.is_empty() {
         return Ok(());
     }

@@ -71,7 +71,8 @@ pub fn read(folder: &Path, volume: &str, notes: &Notes) -> Result<()> {
         for (path, Position { inode, size, last, copy }) in positions {
             _ = writeln!(text, "{inode} {size} {last} {copy} {}", path.display());
         }
-        notes.write(Note::LogPositions, text.trim_end())?;
+        // After a failure, the next call reads these entries again.
+        _ = notes.write(Note::LogPositions, text.trim_end());
     }
     Ok(())
 }
@@ -201,7 +202,7 @@ mod tests {
                 (Notes(folder.path().into()), folder.path().join("b.log"), folder.path().join("b.log.1"));
             fs::create_dir(notes.defects().0).unwrap();
             let append = |text: &str| {
-                File::options().append(true).create(true).open(&log).unwrap().write_all(text.as_bytes()).unwrap()
+                File::options().append(true).create(true).open(&log).unwrap().write_all(text.as_bytes()).unwrap();
             };
             let rotate = || {
                 _ = fs::remove_file(&copy);

@@ -3,17 +3,20 @@
 pub mod chores;
 pub mod inspection;
 pub mod logs;
+mod stalls;
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use lockstep::{Brick, Holder};
+use lockstep::{Brick, Current, Holder};
 use serde::de::DeserializeOwned;
 
 use self::chores::Chores;
 use self::inspection::Inspection;
+use self::stalls::{Role, Stalls};
+use super::actions::Situation;
 use super::generation::{Generations, LONGEST_PROBE};
 use super::helper::{Errand, Helper};
 use super::host::Linux;
@@ -48,6 +51,7 @@ pub struct Disks {
     pub rewound: bool,
     /// No repair begins before this time.
     pub held_until: Duration,
+    pub stalls: Stalls,
     inspector: Helper,
     janitor: Helper,
     /// Whether the file system may have lost what it had not synced, and has not worked since.
@@ -74,6 +78,7 @@ impl Disks {
             shards_changed,
             rewound,
             held_until,
+            stalls: Stalls::default(),
             inspector,
             janitor,
             has_lost_disk,
@@ -103,9 +108,11 @@ impl Disks {
     pub fn read(&mut self, node: &mut Node<Linux>, generations: &mut Generations) -> Result<()> {
         (self.brick, self.blames, self.shards_changed) = (Brick::Down, false, None);
         node.host.workers.bricks.clear();
-        let answer =
-            self.ask::<Vec<Result<Inspection>>>(generations.is_disk_stalled(), Errand::Inspect, &node.host.pace);
-        match answer.transpose()?.map(|it| it.into_iter().collect::<Result<Vec<_>>>()) {
+        let mut inspect =
+            || self.ask::<Vec<Result<Inspection>>>(generations.is_disk_stalled(), Errand::Inspect, &node.host.pace);
+        // A helper that was killed is started again.
+        let answer = inspect().and_then(|first| first.ok().or_else(|| inspect()?.ok()));
+        match answer.map(|it| it.into_iter().collect::<Result<Vec<_>>>()) {
             None => {}
             Some(Err(error)) => self.note_missing_disk(node, &error)?,
             Some(Ok(inspections)) => {
@@ -118,6 +125,26 @@ impl Disks {
             (self.rewound, self.has_lost_disk) = (true, false);
         }
         Ok(())
+    }
+
+    /// Lowers the fact `brick` for a disk that is too slow.
+    pub fn read_stalls(&mut self, node: &Node<Linux>, generations: &Generations, now: &mut Situation) -> Result<()> {
+        let role = match (now.facts.current, &now.peer) {
+            (Current::Me, _) => Role::Needed,
+            (Current::Both, Some(peer)) if peer.brick == Brick::Up && !peer.sluggish => Role::Spare,
+            _ => Role::Other,
+        };
+        let probe = generations.prober.busy_since.filter(|_| !generations.prober.answers_within(Duration::ZERO));
+        if self.stalls.observe(uptime(), probe, role) {
+            self.note_error(node, "has stalled again and again");
+        }
+        if !self.stalls.is_left_behind {
+            return node.notes.remove(&[Note::Slow]);
+        }
+        if now.facts.brick != Brick::Down {
+            now.facts.brick = Brick::Failing;
+        }
+        node.notes.set(Note::Slow)
     }
 
     /// A file system that has shut down answers with an error, unlike one that is not mounted.

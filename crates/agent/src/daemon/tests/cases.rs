@@ -101,7 +101,11 @@ pub const CASES: &[Case] = &[
         ],
     ),
     (Grant, |_| {}, &["client 2 -", "firewall both", "programs go on", "permit 53.1"]),
-    (Grant, Given::alone, &["firewall current 192.0.2.1", "client 1 host-a", "release locks of 192.0.2.2", "permit 53.1"]),
+    (
+        Grant,
+        Given::alone,
+        &["firewall current 192.0.2.1", "client 1 host-a", "release locks of 192.0.2.2", "permit 53.1"],
+    ),
     // The client is idle and needs both bricks before it reaches the stale one.
     (
         Seal,
@@ -133,7 +137,11 @@ pub const CASES: &[Case] = &[
         |it| (it.node.state.unclean, it.now.facts.unmountable, it.decision.clears_dirty) = (true, true, false),
         &["work add-blanks request-image mend,7-a1.1-b1.2 hand-over-blame sync", "save step=cleared"],
     ),
-    (Clear, |it| (it.node.state.step, it.decision.clears_dirty) = (Step::Synced, false), &["work hand-over-blame sync"]),
+    (
+        Clear,
+        |it| (it.node.state.step, it.decision.clears_dirty) = (Step::Synced, false),
+        &["work hand-over-blame sync"],
+    ),
     (
         Blame,
         |it| (it.decision.compares, it.decision.resumable) = (Compares::All, false),
@@ -150,7 +158,10 @@ pub const CASES: &[Case] = &[
     (
         Blame,
         |it| it.decision.compares = Compares::Others,
-        &["work mend blame-dirty compare,7-b1.2-a1.1,0,confirmed,others blame-dirty", "save step=naming blamed_run=b1.2"],
+        &[
+            "work mend blame-dirty compare,7-b1.2-a1.1,0,confirmed,others blame-dirty",
+            "save step=naming blamed_run=b1.2",
+        ],
     ),
     (Blame, |_| {}, &["work mend blame-dirty", "save step=naming"]),
     (Named, |_| {}, &["work sync find-locks", "finish healer", "save step=named"]),

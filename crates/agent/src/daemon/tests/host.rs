@@ -29,7 +29,8 @@ impl FakeHost {
     fn changes(&self, state: &State) -> Option<String> {
         let text = state.to_string();
         let fields = STATE_FIELDS.split(' ').zip(self.left["state"].split(' ').zip(text.split(' ')));
-        let changes: Vec<_> = fields.filter(|(_, (old, new))| old != new).map(|(name, (_, new))| format!("{name}={new}")).collect();
+        let changes: Vec<_> =
+            fields.filter(|(_, (old, new))| old != new).map(|(name, (_, new))| format!("{name}={new}")).collect();
         (!changes.is_empty()).then(|| changes.join(" "))
     }
 }
@@ -48,15 +49,21 @@ impl Host for FakeHost {
             Effect::Store(StoredFile::Identity, text) => leaves("identity", text.replacen(&text[2..10], "a2", 1)),
             Effect::Store(file, text) => leaves(&file.to_string(), text.to_owned()),
             Effect::Remove(file) => leaves(&file.to_string(), "removed".to_owned()),
-            Effect::LoadFirewall(rules) => leaves("firewall", format!("{} {}", rules.reach, hosts(&rules.current)).trim().to_owned()),
-            Effect::ConfigureClient(state) => leaves("client", format!("{} {}", state.quorum_count, lockstep::OrDash(&state.reads_from))),
+            Effect::LoadFirewall(rules) => {
+                leaves("firewall", format!("{} {}", rules.reach, hosts(&rules.current)).trim().to_owned())
+            }
+            Effect::ConfigureClient(state) => {
+                leaves("client", format!("{} {}", state.quorum_count, lockstep::OrDash(&state.reads_from)))
+            }
             Effect::Pause => leaves("programs", "pause".to_owned()),
             Effect::Unpause => leaves("programs", "go on".to_owned()),
             Effect::Resume => leaves("programs", "resume".to_owned()),
             Effect::Permit(request) => leaves("permit", request.to_owned()),
             Effect::CloseConnections(addresses) => (format!("close {}", hosts(addresses)), None),
             Effect::ReleaseLocksOf(addresses) => (format!("release locks of {}", hosts(addresses)), None),
-            Effect::Work(purpose) => (format!("work {}", words(purpose.tasks.iter().map(ToString::to_string).collect())), None),
+            Effect::Work(purpose) => {
+                (format!("work {}", words(purpose.tasks.iter().map(ToString::to_string).collect())), None)
+            }
             Effect::FinishHealer => ("finish healer".to_owned(), None),
             Effect::StopHealer => ("stop healer".to_owned(), None),
             Effect::StopWorkers => ("stop workers".to_owned(), None),

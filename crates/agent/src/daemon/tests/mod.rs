@@ -1,6 +1,5 @@
 //! Runs each action of the daemon: undisturbed, with an effect that fails, and with a kill halfway.
 
-#[expect(clippy::enum_glob_use, reason = "the table has one of them in each row")]
 mod cases;
 mod host;
 
@@ -61,7 +60,8 @@ impl Given {
     fn alone(&mut self) {
         self.record("1 8 a@a1 500");
         let state = &mut self.node.state;
-        (state.mode, state.reach, state.quorum_count, state.reads_from) = (Mode::Alone, Reach::Current, 1, Some("host-a".into()));
+        (state.mode, state.reach, state.quorum_count, state.reads_from) =
+            (Mode::Alone, Reach::Current, 1, Some("host-a".into()));
     }
 
     fn paused(&mut self) {
@@ -72,7 +72,8 @@ impl Given {
 
     fn act(&mut self) -> Result<()> {
         let (node, facts) = (&mut self.node, &mut self.now.facts);
-        (facts.epoch, facts.step, facts.mode, facts.unclean) = (node.record.epoch, node.state.step, node.state.mode, node.state.unclean);
+        (facts.epoch, facts.step, facts.mode, facts.unclean) =
+            (node.record.epoch, node.state.step, node.state.mode, node.state.unclean);
         facts.peer_epoch = self.now.peer.as_ref().map_or(0, |it| it.record.epoch);
         facts.current = match &node.record.holder {
             Holder::None => Current::None,
@@ -147,7 +148,10 @@ fn a_pause_that_took_too_long_is_reported_until_the_resync_ends() {
     let mut given = Given::new(Action::Reopen, Given::paused);
     (given.node.state.step, given.now.facts.peer_link) = (Step::Closing, Link::Silent);
     given.act().unwrap();
-    assert_eq!(given.node.notes.read(Note::Problem), "its pause took too long, at step closing/start with links ok/silent");
+    assert_eq!(
+        given.node.notes.read(Note::Problem),
+        "its pause took too long, at step closing/start with links ok/silent"
+    );
     assert!(given.node.firewall_rules(Current::Me).has_detour);
     given.decision.action = Some(Action::Release);
     given.act().unwrap();
@@ -163,10 +167,15 @@ fn no_mark_is_healed_before_a_snapshot_of_the_peer_would_be_detected() {
 
 #[test]
 fn a_full_comparison_makes_one_checkpoint_and_a_new_replica_has_none() {
-    let mut given = Given::new(Action::Blame, |it| (it.decision.compares, it.decision.resumable) = (Compares::All, true));
+    let mut given =
+        Given::new(Action::Blame, |it| (it.decision.compares, it.decision.resumable) = (Compares::All, true));
     given.act().unwrap();
     let (scope, peer) = (given.node.checkpoints.scope(), given.now.peer_replica("b"));
-    assert!(scope.time > 0 && scope.proof != "confirmed" && given.node.checkpoints.fact(peer.as_ref()) == Checkpoint::Common);
+    assert!(
+        scope.time > 0
+            && scope.proof != "confirmed"
+            && given.node.checkpoints.fact(peer.as_ref()) == Checkpoint::Common
+    );
     assert!(given.node.host.effects[0].contains(&Task::Compare("7-b1.2-a1.1".to_owned(), scope).to_string()));
     for action in [Action::Renew, Action::Blame] {
         given.decision.action = Some(action);
