@@ -1,4 +1,4 @@
-"""Reads the report that each lockstep daemon publishes as a node attribute. `publish.sh` writes it."""
+"""Reads the report that each lockstep daemon publishes as a node attribute. `crates/lockstep` defines it."""
 
 from __future__ import annotations
 

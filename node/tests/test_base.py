@@ -18,7 +18,7 @@ from bricklayer_node.units import start_transient
 class Base(unittest.TestCase):
     def test_each_module_can_be_imported(self):
         names = [it.name for it in pkgutil.walk_packages(bricklayer_node.__path__, "bricklayer_node.")]
-        self.assertIn("bricklayer_node.resync.tasks", [importlib.import_module(it).__name__ for it in names])
+        self.assertIn("bricklayer_node.backup.tasks", [importlib.import_module(it).__name__ for it in names])
 
     def test_a_failure_names_the_program_and_its_first_line(self):
         self.assertRaisesRegex(CommandError, "^sh has failed: a$", run, "sh", "-c", "printf 'a\\nb' >&2; exit 1")

@@ -1,9 +1,6 @@
 """Tests what keeps an idle node quiet: the shared query of the CIB, and the forked probes."""
 
 import os
-import signal
-import socket
-import subprocess
 import sys
 import tempfile
 import time
@@ -12,7 +9,6 @@ from pathlib import Path
 from unittest.mock import Mock, patch
 
 from bricklayer_node import cib
-from bricklayer_node.commands import within
 from bricklayer_node.supervisor import checks
 from bricklayer_node.supervisor.prober import Prober
 from bricklayer_node.supervisor.probes import Check

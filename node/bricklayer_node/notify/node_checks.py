@@ -97,7 +97,7 @@ class NodeChecks:
                 yield fine(name, f"{name} is writable")
 
     def sectors(self) -> Iterator[Finding]:
-        """`lockstep/program/disk.sh` writes these files."""
+        """The lockstep daemon writes these files."""
         node, status = self.site.node, self.site.command("status")
         for folder in sorted(Path("/var/lib/bricklayer/lockstep").glob("*")):
             volume, (is_recent, error) = folder.name, read_event(folder / "disk")

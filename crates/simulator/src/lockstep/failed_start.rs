@@ -1,4 +1,4 @@
-//! Clears a failed start that a missing brick may have caused, as `publish.sh` does. Pacemaker would never try that node
+//! Clears a failed start that a missing brick may have caused, as the daemon does. Pacemaker would never try that node
 //! again.
 
 use lockstep::{Current, Facts, Link, Mode, Phase};
