@@ -84,6 +84,7 @@ fn variable(name: &str) -> io::Result<String> {
 }
 
 /// Builds the agent with a second Cargo, because stable Cargo cannot depend on a program.
+#[expect(clippy::disallowed_methods, reason = "these rules are for the program, and this is its build")]
 fn build_agent(out: &Path, version: &str) -> io::Result<Vec<u8>> {
     let (target, profile) =
         (variable("TARGET")?, if variable("PROFILE")? == "release" { "agent" } else { "agent-dev" });

@@ -27,7 +27,7 @@ pub(super) fn status(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -
     let alone = record.as_ref().filter(|record| record.only_current().is_some());
     Some(LockstepStatus {
         replicas: desired::nodes(volume).map(replica).collect(),
-        alone_since: alone.and_then(|record| record.since()),
+        alone_since: alone.and_then(ReplicaRecord::since),
         resync: resync(cx, name.as_str()),
     })
 }

@@ -60,7 +60,7 @@ pub fn vitals(volume: &str) -> Query<Vitals> {
 /// Whether the daemon has worked for a moment since its last start.
 #[must_use]
 pub fn has_settled(volume: &str) -> Query<bool> {
-    let read = |output: &Output| succeeded(output, "coreutils").map(|_| output.stdout.trim() == "settled");
+    let read = |output: &Output| succeeded(output, "coreutils").map(|()| output.stdout.trim() == "settled");
     Query { command: Command::reads(Program::Script(QUERY_LOCKSTEP_START), [volume]), read }
 }
 
