@@ -21,7 +21,8 @@ pub fn add(surface: &mut Surface) {
     cluster.watch_failover();
     cluster.simulate("pass 5m");
     cluster.run("healthy", "service disable db");
-    cluster.simulate("cut node01");
+    // After a mere cut, fencing would boot the node again while a slow machine still runs the commands below.
+    cluster.simulate("unplug node01");
     cluster.observe("degraded");
     cluster.simulate("cut node02");
     cluster.observe("unreachable");
