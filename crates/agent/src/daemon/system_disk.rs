@@ -17,9 +17,9 @@ use crate::system::processes::Process;
 use crate::system::time::{seconds, uptime};
 use crate::system::{files, log, mounts};
 
-const PROBE_INTERVAL: Duration = seconds(10);
+const PROBE_INTERVAL: Duration = seconds(5);
 /// A disk hangs if it has completed no write for so long. A slow one does not count.
-const LONGEST_STALL: Duration = seconds(25);
+const LONGEST_STALL: Duration = seconds(20);
 /// If the peer has not fenced this node by then, it cannot.
 const LONGEST_SILENCE: Duration = seconds(120);
 const SILENCE_INTERVAL: Duration = seconds(600);
