@@ -344,8 +344,9 @@ fn a_restore_stops_the_services_that_need_a_mount_of_its_volume() {
     let cluster = Quickstart(tempfile::tempdir().unwrap());
     cluster.set_password("first");
     let (start, _) = include_str!("specs/quickstart.yaml").split_once("  db:").unwrap();
+    let start = start.replace("    replica: 2\n", "    replica: 2\n    lockstep: false\n");
     let app = "  app: {needsMounts: [data], resources: [{ocf: {agent: heartbeat:Dummy}}]}\n";
-    fs::write(cluster.0.path().join("c.yaml"), [start, app, &BACKUP.replace("service: db", "volume: data")].concat())
+    fs::write(cluster.0.path().join("c.yaml"), [&start, app, &BACKUP.replace("service: db", "volume: data")].concat())
         .unwrap();
     for command in ["apply --yes", "backup run nightly", "service freeze app"] {
         cluster.run(command, 0, &[]);

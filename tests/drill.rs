@@ -199,7 +199,9 @@ fn status_shows_a_killed_drill_until_its_data_is_removed() {
 fn a_killed_drill_can_be_ended_after_its_service_was_removed() {
     let cluster = Drilled::deploy(&quickstart());
     cluster.signal_drill("KILL");
-    fs::write(&cluster.spec, quickstart().replace("  db:\n", "  db:\n    state: absent\n")).unwrap();
+    // The mount stays, and two replicas without a service cannot run in lockstep.
+    let spec = quickstart().replace("    replica: 2\n", "    replica: 2\n    lockstep: false\n");
+    fs::write(&cluster.spec, spec.replace("  db:\n", "  db:\n    state: absent\n")).unwrap();
     cluster.run("apply --yes --allow disruptive,destructive", 0);
     cluster.prints("drill --clean db --yes", 0, "the test data stays");
     assert!(!cluster.run("status -v", 0).0.contains("drill"));

@@ -317,7 +317,8 @@ fn a_reader_reads_old_and_new_tables_until_it_is_removed() {
     assert!(can("Re-ports", "table own") && !can("Re-ports", "table s.new"));
     let args = [USER, &server.bin, PORT, &server.data_dir(), &server.config_file()];
     let catalog = server.sandbox.stdout(catalog::script("query-catalog"), &args);
-    assert!(catalog.ends_with("\nreader\tbricklayer_read_My-shop\tother\n") && catalog.matches("reader").count() == 1);
+    let readers: Vec<_> = catalog.lines().filter(|line| line.contains("reader")).collect();
+    assert_eq!(readers, ["reader\tbricklayer_read_My-shop\tother"]);
     assert_eq!(set(&[]), (0, String::new()));
     assert!(can("other", "table own") && !can("other", "table v"));
 }

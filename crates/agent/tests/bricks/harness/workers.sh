@@ -7,7 +7,7 @@ exec_program() {
   if [[ -n ${KILL_AT-} ]]; then
     set -- strace -D -f -qq -o /dev/null -e "trace=$calls" -e "inject=$calls:signal=KILL:when=$KILL_AT" "$@"
   fi
-  PYTHONPATH=$SOURCES/node PYTHONPYCACHEPREFIX=/run/cache PYTHONDONTWRITEBYTECODE='' exec "$@"
+  exec "$@"
 }
 
 exec_tasks() {
