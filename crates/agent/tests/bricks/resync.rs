@@ -63,7 +63,9 @@ fn a_client_writes_before_and_after_the_pause_and_loses_nothing() {
             scope.spawn(|| pair.sh(&format!("cd /mnt; {}", changes[2])));
             resync.mark().heal_before_pause();
         });
-        pair.sh("detach");
+        // A failed rename costs a directory its handle, which can hide its mark until `recheck`. The daemon leaves such a
+        // mark to GlusterFS's healer, which these tests do not run.
+        pair.sh("detach; tasks node01 mend");
         resync.pause();
         pair.sh("attach");
         thread::scope(|scope| {
