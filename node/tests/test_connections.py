@@ -27,3 +27,7 @@ class Connect(unittest.TestCase):
         self.assertEqual(connections.connect("127.0.0.1", self.port(False)), "failed\tConnection refused")
         with patch.object(connections, "ANSWER_SECONDS", 0.1):
             self.assertEqual(connections.connect("127.0.0.1", self.port(True)), "failed\ttimed out")
+
+    def test_each_target_gets_its_own_result_in_order(self):
+        targets = [f"127.0.0.1,{self.port(False)}", f"127.0.0.1,{self.port(False)},{self.port(True, answers=True)}"]
+        self.assertEqual(connections.connect_all(targets), ["failed\tConnection refused", "passed\t-"])

@@ -9,6 +9,8 @@ pub const SCRIPT_FILE: &str = "/usr/local/lib/bricklayer/lockstep";
 
 /// The directory in this path makes the resource agent available as `ocf:bricklayer:lockstep`.
 pub const AGENT_FILE: &str = "/usr/lib/ocf/resource.d/bricklayer/lockstep";
+/// It has a file for each node that the user has declared off. A daemon removes that when the node returns.
+pub const DECLARED_OFF: &str = "/var/lib/bricklayer/declared-off";
 
 /// The volume options that the protocol depends on. The daemon runs its own healer, because only the record says which
 /// replica is the source.

@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 
 use super::{
     backups, containers, controls, dependencies, directories, images, lockstep, mariadb, nfs, notify, package_scratch,
-    postgresql, program_files, samba, supervisor, tls, verify, watchdog,
+    postgresql, program_files, rehearsal, samba, supervisor, tls, verify, watchdog,
 };
 use crate::drill;
 use crate::tools::corosync::join_unit;
@@ -39,6 +39,7 @@ const ALL: &[Installation] = &[
     directories::INSTALLATION,
     dependencies::INSTALLATION,
     supervisor::files::INSTALLATION,
+    rehearsal::INSTALLATION,
     postgresql::server::INSTALLATION,
     mariadb::INSTALLATION,
     samba::INSTALLATION,

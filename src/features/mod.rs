@@ -33,6 +33,7 @@ mod pool_upgrade;
 pub mod postgresql;
 pub(crate) mod power;
 mod program_files;
+pub(crate) mod rehearsal;
 pub(crate) mod removal;
 pub(crate) mod retire;
 pub mod rgmanager;
@@ -78,6 +79,7 @@ use old_programs::OldPrograms;
 use other_databases::OtherDatabases;
 use pool_upgrade::PoolUpgrade;
 use program_files::FilesOfPrograms;
+use rehearsal::Rehearsals;
 use samba::SambaServers;
 use supervisor::Supervisor;
 use supervisor::checks::HealthChecks;
@@ -179,12 +181,12 @@ impl Roles for StateRoles {
             &Encryption,
             &Images,
             &Accounts,
-            &Directories,
             &FilesOfPrograms,
             &Containers,
             &Neighbours,
             &HealthChecks,
             &Dependencies,
+            &Rehearsals,
         ],
         node_obstacles: &[
             database::misfit,
@@ -223,6 +225,7 @@ impl Roles for PlanRoles {
             &Encryption,
             &Watchdogs,
             &Supervisor,
+            &Rehearsals,
             &Dependencies,
             &Backups,
             &PoolUpgrade,

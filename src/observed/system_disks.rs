@@ -11,7 +11,7 @@ const MIN_FREE_INODES: u64 = 1000;
 /// A message and a hint for each such file system of `node`.
 pub(crate) fn problems(cx: &PlanContext<'_>, node: &NodeName) -> Vec<(String, String)> {
     let seen = cx.query(node, &filesystems::query());
-    seen.known().into_iter().flat_map(|all| &all.system).filter_map(|disk| problem(cx, node, disk)).collect()
+    seen.known().into_iter().flatten().filter_map(|disk| problem(cx, node, disk)).collect()
 }
 
 pub(crate) fn read_only_message(node: &NodeName, disk: &SystemDisk) -> Option<String> {

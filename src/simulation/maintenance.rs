@@ -59,6 +59,9 @@ fn new_cluster() -> World {
     let create = || {
         let sim = Simulated::new(cluster_gen::blank([spec()]));
         assert_eq!(run(&sim, None), Some(Verdict::UpToDate), "the cluster is created");
+        // It has started on the node whose gate has opened first.
+        let to_node01 = Request::Relocate(ServiceName::new("db").expect("a valid name"), node("node01"));
+        assert_eq!(run(&sim, Some(to_node01)), Some(Verdict::UpToDate));
         sim.world().clone()
     };
     WORLD.get_or_init(create).clone()

@@ -52,7 +52,7 @@ fn each_edit_shows_in_the_plan_without_its_values_and_an_earlier_version_comes_b
     let mut world: serde_json::Value = serde_json::from_slice(&fs::read(folder.0.path().join(state)).unwrap()).unwrap();
     world["nodes"]["node02"]["files"].as_object_mut().unwrap().remove(program).unwrap();
     folder.write(state, &world.to_string());
-    assert_shows(run("status", 2), &[&format!("node02 lacks {program}")]);
+    assert_shows(run("status", 2), &[&format!("its start would fail on node02: {program}")]);
     run("apply --yes", 0);
     assert_shows(run("status", 0), &["healthy"]);
 

@@ -113,9 +113,8 @@ fn query_filesystems_lists_a_disk_once_and_knows_that_btrfs_has_no_inodes() {
         ("9 8 7 0 /a\n9 8 7 0 /a", &["/a\t9\t8\t0\trw"][..]),
         ("9 8 0 0 /a\n5 4 - - /b", &["/a\t9\t8\t-\trw", "/b\t5\t4\t-\trw"]),
     ] {
-        sandbox.fake_program("df", &format!("echo 'header\n9 0 7 7 /tmp\n{rows}'"));
+        sandbox.fake_program("df", &format!("echo 'header\n{rows}'"));
         let output = sandbox.stdout(catalog::script("query-filesystems"), &[]);
-        assert!(output.starts_with("full\t/tmp\n"), "{output}");
         assert_eq!(output.lines().filter_map(|line| line.strip_prefix("system\t")).collect::<Vec<_>>(), expected);
     }
 }

@@ -5,6 +5,7 @@ mod error;
 mod image;
 mod layout;
 mod notes;
+mod rehearsal;
 mod resync;
 mod system;
 mod verify;
@@ -43,12 +44,13 @@ fn run(arguments: &[&str]) -> Result<()> {
     match arguments {
         ["lockstep", rest @ ..] => daemon::main(rest),
         ["image", rest @ ..] => image::main(rest),
+        ["rehearse", rest @ ..] => rehearsal::main(rest),
         ["resync", rest @ ..] => resync::main(rest),
         ["verify", rest @ ..] => verify::main(rest),
         ["version"] => {
             say!("{VERSION}");
             Ok(())
         }
-        _ => fail!("usage: bricklayer-agent lockstep|image|verify|version"),
+        _ => fail!("usage: bricklayer-agent lockstep|image|rehearse|verify|version"),
     }
 }

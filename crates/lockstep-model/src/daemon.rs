@@ -1,4 +1,4 @@
-//! The daemon's actions, as sequences of operations. This mirrors `actions.sh`.
+//! The daemon's actions, as sequences of operations. This mirrors `actions.rs` of the daemon.
 
 use lockstep::{Action, Compares, Decision};
 
@@ -6,7 +6,7 @@ use crate::comparison::compare;
 use crate::contents::Safeguard;
 use crate::event::{Event, Successors};
 use crate::faults::cut_power;
-use crate::state::{Brick, Firewall, Holder, Lock, Mode, Phase, Record, Resync, Side, State, Switch, View};
+use crate::state::{Brick, Firewall, Holder, Lock, Mode, Phase, Record, Resync, Side, State, Switch, SystemDisk, View};
 
 /// The smallest parts of actions. A test can leave one out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,6 +52,21 @@ pub enum Operation {
     ReachHealing,
     ReachHealed,
     ReachSynced,
+}
+
+impl Operation {
+    fn stores_record(self) -> bool {
+        matches!(
+            self,
+            Self::Renew
+                | Self::RecordAsPeer
+                | Self::RecordPeer
+                | Self::RecordSelf
+                | Self::RecordAgain
+                | Self::RecordBoth
+                | Self::RecordFirst
+        )
+    }
 }
 
 fn operations(action: Action) -> &'static [Operation] {
@@ -150,6 +165,7 @@ fn perform(state: &mut State, side: Side, operation: Operation, decision: Decisi
     let next_even = epoch.max(peers.epoch) / 2 * 2 + 2;
     let node = &mut state[side];
     match operation {
+        _ if operation.stores_record() && node.system_disk != SystemDisk::Working => return false,
         Operation::RestartResync => node.restart_resync(),
         Operation::NotePeer => node.greeted = true,
         Operation::Trust => node.trusted = true,

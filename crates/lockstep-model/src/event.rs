@@ -65,6 +65,7 @@ pub enum Event {
     DiskLosesCache,
     DiskRefusesWrite,
     BrickLosesFile,
+    SystemDiskFails,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

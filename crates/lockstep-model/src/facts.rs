@@ -1,6 +1,6 @@
-//! The facts that a daemon gathers in a state. This mirrors `facts.sh`.
+//! The facts that a daemon gathers in a state. This mirrors `facts.rs` of the daemon.
 
-use lockstep::{Checkpoint, Current, Facts, Link, Names, Peer};
+use lockstep::{Checkpoint, Current, Facts, Link, Names, Peer, SystemDisk};
 
 use crate::state::{Brick, Firewall, Holder, Lock, Phase, Report, Resync, Side, State, View, lower_epochs};
 use crate::trial::Writes;
@@ -15,6 +15,7 @@ pub fn gather(state: &State, side: Side) -> Facts {
         epoch: own.record.epoch.into(),
         current: current(own.record.holder, side),
         brick: own.brick.into(),
+        system_disk: node.system_disk,
         step: own.step,
         sealed: own.sealed,
         unclean: own.unclean,
@@ -61,6 +62,7 @@ pub fn gather(state: &State, side: Side) -> Facts {
         peer_detached: peer.detached,
         peer_untouched: peer.untouched,
         peer_restored: peer.restored,
+        peer_ill: peer.ill,
     }
 }
 
@@ -100,6 +102,7 @@ pub fn own_report(state: &State, side: Side) -> Report {
         indexed: node.indexed,
         untouched: node.writes == Writes::None,
         asks: false,
+        ill: node.system_disk != SystemDisk::Working,
         restored: node.restored,
         rejects: node.report.restored && node.report_is_of_this_run,
         detached: matches!(node.record.holder, Holder::Only(_)) && (!has_client || node.firewall == Firewall::Rejects),

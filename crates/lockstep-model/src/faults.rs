@@ -8,7 +8,7 @@ use crate::damage;
 use crate::event::{Event, Successors};
 use crate::pacemaker::fence;
 use crate::state::{
-    Brick, Client, Holder, Life, Lock, Mode, Node, Phase, Record, Replica, Resync, SIDES, Side, State, View,
+    Brick, Client, Holder, Life, Lock, Mode, Node, Phase, Record, Replica, Resync, SIDES, Side, State, SystemDisk, View,
 };
 
 /// A node keeps its record and the data of its replica. If it loses its cache, it also loses what it has not synced.
@@ -103,6 +103,9 @@ fn node_faults(next: &mut Successors<'_>, side: Side) {
     next.add(Event::GlusterdDies, side, |state| state[side].glusterd_dead = true);
     if state[side].life != Life::Up {
         return;
+    }
+    for fault in [SystemDisk::ReadOnly, SystemDisk::Hung] {
+        next.add(Event::SystemDiskFails, side, |state| state[side].system_disk = fault);
     }
     next.add(Event::CorosyncDies, side, |state| state.end_run(side));
     if state.is_one_cluster() && state.client.node != Some(side) {

@@ -28,7 +28,8 @@
 //! - The faults in `event.rs`: power loss of one or both nodes; loss of either network; a brick that dies, hangs, fills
 //!   up, resets its connection, fails an `fsync` or is replaced; a dead glusterd or Corosync; a shutdown of Pacemaker;
 //!   a crash of the daemon between any two operations of an action; a stale brick that is full of deleted files; and
-//!   the return of a node to a snapshot. One scenario has a daemon that hangs for good.
+//!   the return of a node to a snapshot. One scenario has a daemon that hangs for good, and one a system disk that is
+//!   read-only or hangs until the next boot.
 //! - One file, which has or lacks an acknowledged write, and its name. A power cut keeps all marks and healed names, or
 //!   loses all that are not synced.
 //! - GlusterFS's quorum, its delayed post-op, its choice of a brick for reads, and its choice of a source for a heal.

@@ -3,9 +3,9 @@
 use lockstep::Decision;
 
 use crate::event::{Event, Successors};
-use crate::facts::own_report;
+use crate::facts::{gather, own_report};
 use crate::faults::cut_power;
-use crate::state::{Client, Life, Phase, Record, Report, Side, State, View};
+use crate::state::{Client, Life, Phase, Record, Report, Side, State, SystemDisk, View};
 
 impl State {
     pub fn is_one_cluster(&self) -> bool {
@@ -55,6 +55,14 @@ pub fn events(next: &mut Successors<'_>, side: Side, decision: Decision) {
         }
     } else {
         membership_events(next, side);
+    }
+    // Its Corosync falls silent, and the peer fences it.
+    if decision.leaves && state.is_one_cluster() && gather(state, side).has_successor() {
+        fence(next, Event::FencesPeer, side.other());
+    }
+    // Pacemaker needs its disk.
+    if state[side].system_disk == SystemDisk::Hung {
+        return;
     }
     if state.client.node.is_none() && matches!(state[side].view, View::Member | View::Off) {
         // Pacemaker avoids a node on which the start has failed.

@@ -2,7 +2,7 @@
 
 use crate::client::Outcome;
 use crate::facts::own_report;
-use crate::state::{Brick, Holder, Life, Lock, Mode, Replica, SIDES, Side, State, View};
+use crate::state::{Brick, Holder, Life, Lock, Mode, Replica, SIDES, Side, State, SystemDisk, View};
 
 /// Returns how a state breaks the promise. No rule can prevent a gap, so it counts only if it is read or copied.
 pub fn broken_promise(state: &State) -> Option<&'static str> {
@@ -46,8 +46,10 @@ fn counts_as_clean(state: &State, side: Side) -> bool {
     node.record.holder == Holder::Both && !is_flawed
 }
 
+/// A program on a node that hangs does not count, because it waits for its log sooner or later.
 pub fn is_writing(state: &State) -> bool {
     state.write_outcome() == Outcome::Acknowledged
+        && state.client.node.is_some_and(|side| state[side].system_disk != SystemDisk::Hung)
 }
 
 /// The service writes to both replicas, nothing is left to heal, and there is a checkpoint.

@@ -4,8 +4,8 @@ use crate::client::Outcome;
 use crate::contents::{Contents, Safeguard};
 use crate::event::{Class, Event, Transition};
 use crate::keeper::Keeper;
-use crate::properties::has_survivor;
-use crate::state::{Phase, SIDES, Side, State};
+use crate::properties::{has_survivor, is_healthy};
+use crate::state::{Phase, SIDES, Side, State, SystemDisk};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scenario {
@@ -23,6 +23,11 @@ pub enum Scenario {
     PendingHeal,
     /// The standby's daemon hangs or cannot store its record, and then its link or its brick fails.
     HungDaemon,
+    /// The system disk of a node fails for good, and then the storage network, a brick or that node may fail too. The
+    /// service must write again, and not on a node that hangs.
+    IllNode,
+    /// Like `Faults`, but one fault can be that of a system disk. Only safety holds then.
+    Illnesses(u8),
     /// Like `Faults`, with data that is not synced, checkpoints, clock steps and clean reboots.
     Checkpoints(u8),
     /// Like `Checkpoints`, but only with these kinds of faults, and with fewer races.
@@ -51,6 +56,7 @@ impl Scenario {
             Self::Faults(count)
             | Self::Restless(count)
             | Self::Damaged(count)
+            | Self::Illnesses(count)
             | Self::Checkpoints(count)
             | Self::Series(count, _)
             | Self::Image(count, _) => count,
@@ -60,7 +66,7 @@ impl Scenario {
             | Self::PowerCut
             | Self::ImagePowerCut
             | Self::Unmountable => 1,
-            Self::Reboots | Self::InterruptedComparison => 2,
+            Self::Reboots | Self::InterruptedComparison | Self::IllNode => 2,
             Self::Takeover | Self::PendingHeal => 0,
         }
     }
@@ -101,7 +107,9 @@ impl Scenario {
             Self::Unmountable => SIDES.map(|active| with_damage(active, active.other())).into(),
             Self::Damaged(_) => SIDES.iter().flat_map(|&active| SIDES.map(|it| with_damage(active, it))).collect(),
             Self::Takeover => SIDES.map(State::takeover).into(),
-            Self::Faults(_) | Self::Failover | Self::Session => SIDES.map(State::healthy).into(),
+            Self::Faults(_) | Self::Failover | Self::Session | Self::IllNode | Self::Illnesses(_) => {
+                SIDES.map(State::healthy).into()
+            }
             Self::HungDaemon => SIDES.map(with_hung_standby).into(),
             Self::PendingHeal => SIDES.map(with_pending_heal).into(),
             Self::Checkpoints(_) | Self::Series(..) | Self::Image(..) => with_contents(None),
@@ -111,11 +119,20 @@ impl Scenario {
     }
 
     pub(crate) fn allows(self, from: &State, &Transition { event, side, .. }: &Transition) -> bool {
+        let ill = SIDES.into_iter().find(|&side| from[side].system_disk != SystemDisk::Working);
         match (self, event.class()) {
             (
-                Self::Failover | Self::Session | Self::Takeover | Self::HungDaemon | Self::Unmountable,
+                Self::Failover | Self::Session | Self::Takeover | Self::HungDaemon | Self::Unmountable | Self::IllNode,
                 Class::Disturbance,
             ) => false,
+            (Self::IllNode, Class::Fault) => match event {
+                Event::SystemDiskFails => is_healthy(from) && ill.is_none(),
+                Event::StorageNetworkFails => ill.is_some(),
+                Event::BrickDies | Event::BrickFills | Event::LosesPower => ill == Some(side),
+                _ => false,
+            },
+            (Self::Illnesses(_), Class::Fault) => event != Event::DiskRefusesWrite,
+            _ if event == Event::SystemDiskFails => false,
             (Self::Unmountable, Class::Fault) => event == Event::LosesPower && from.client.node == Some(side),
             (Self::Unmountable, Class::Repair) => from[side.other()].unmountable,
             (Self::HungDaemon, Class::Fault) => {
@@ -153,7 +170,7 @@ impl Scenario {
     }
 
     pub(crate) fn counts_disturbances(self) -> bool {
-        matches!(self, Self::Faults(_) | Self::Damaged(_)) || self.tracks_contents()
+        matches!(self, Self::Faults(_) | Self::Damaged(_) | Self::Illnesses(_)) || self.tracks_contents()
     }
 
     fn tracks_contents(self) -> bool {

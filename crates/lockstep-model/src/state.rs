@@ -2,7 +2,7 @@
 
 use std::ops::{Index, IndexMut};
 
-pub use lockstep::{Mode, Phase, Step as Resync};
+pub use lockstep::{Mode, Phase, Step as Resync, SystemDisk};
 
 use crate::contents::{Contents, Safeguard};
 pub use crate::side::{SIDES, Side};
@@ -87,6 +87,7 @@ pub struct Report {
     pub indexed: bool,
     pub untouched: bool,
     pub asks: bool,
+    pub ill: bool,
     /// Whether no client of the sender can write to the outdated brick.
     pub detached: bool,
     /// The sender's generation is lower than the one that the receiver knows.
@@ -162,6 +163,7 @@ pub struct Node {
     pub glusterd_dead: bool,
     /// The daemon does nothing until the node reboots.
     pub daemon_hangs: bool,
+    pub system_disk: SystemDisk,
     /// The disks were put back to a snapshot, and the replica still has its identity.
     pub restored: bool,
     pub replica: Replica,

@@ -1,6 +1,7 @@
 //! The shipped rules keep the promise, and are live.
 
-use lockstep_model::{Model, Scenario, check};
+use lockstep::{Facts, SystemDisk, decide};
+use lockstep_model::{Model, Scenario, check, check_safety};
 
 #[expect(clippy::print_stdout, reason = "`--nocapture` shows the size of the search")]
 pub fn holds(scenario: Scenario) {
@@ -23,6 +24,18 @@ fn the_service_comes_back_after_any_fault_without_a_repair() {
 #[test]
 fn a_standby_whose_daemon_hangs_does_not_keep_the_service_from_writing() {
     holds(Scenario::HungDaemon);
+}
+
+#[test]
+fn the_service_leaves_a_node_whose_system_disk_fails() {
+    holds(Scenario::IllNode);
+    let mut unaware = Model::with_rules(|facts| decide(&Facts { system_disk: SystemDisk::Working, ..*facts }));
+    assert!(check(&mut unaware, Scenario::IllNode).is_err());
+}
+
+#[test]
+fn a_system_disk_that_fails_beside_another_fault_loses_no_write() {
+    check_safety(&mut Model::shipped(), Scenario::Illnesses(2)).unwrap();
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! What a node does next: at most one action, and the settings of its background work.
 
-use crate::{Action, Brick, Checkpoint, Current, Facts, Phase, RULES, Step};
+use crate::{Action, Brick, Checkpoint, Current, Facts, Phase, RULES, Step, SystemDisk};
 
 /// The first rule whose condition holds chooses the action.
 #[must_use]
@@ -17,6 +17,8 @@ pub struct Decision {
     pub asks: bool,
     /// Pacemaker may place the service on this node.
     pub gate: bool,
+    /// The service would hang as long as this ill node is a member.
+    pub leaves: bool,
     /// What the healer copies to the peer.
     pub heals: Heals,
     /// The action ends [`Facts::unclean`].
@@ -64,10 +66,11 @@ impl Decision {
     #[must_use]
     pub fn new(facts: &Facts, action: Option<Action>) -> Self {
         let has_no_promise = !facts.has_any_sealed();
-        Self {
+        let decision = Self {
             action,
             asks: facts.needs_peer_to_yield(),
             gate: facts.may_run_here(),
+            leaves: false,
             heals: facts.heals(),
             cleans: action.is_some_and(|action| facts.starts_first_record(action) || facts.ends_resync(action)),
             compares: facts.compares(),
@@ -75,7 +78,8 @@ impl Decision {
             checkpoints: facts.are_both_current() && facts.agree() && facts.brick == Brick::Up && !facts.unclean,
             clears_dirty: has_no_promise,
             finds_locks: has_no_promise,
-        }
+        };
+        if facts.system_disk == SystemDisk::Working { decision } else { decision.of_ill_node(facts) }
     }
 }
 

@@ -11,6 +11,8 @@ pub struct Facts {
     pub current: Current,
     /// The state of this node's brick.
     pub brick: Brick,
+    /// The state of the disk that has the record.
+    pub system_disk: SystemDisk,
     /// The progress of the resync in this epoch.
     pub step: Step,
     /// This node has promised not to write alone any more in this epoch.
@@ -86,6 +88,8 @@ pub struct Facts {
     pub peer_untouched: bool,
     /// See [`Self::restored`].
     pub peer_restored: bool,
+    /// The system disk of the peer does not work.
+    pub peer_ill: bool,
 }
 
 /// The replicas that have every acknowledged write, according to a record.
@@ -116,6 +120,18 @@ pub enum Brick {
     Full,
     /// It serves reads and writes.
     Up,
+}
+
+/// What a system disk can do.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub enum SystemDisk {
+    /// It stores a record.
+    #[default]
+    Working,
+    /// Writes fail.
+    ReadOnly,
+    /// Writes wait.
+    Hung,
 }
 
 /// The steps of a resync. `Cleared` and `Synced` belong to the stale node, and the others to the current one.

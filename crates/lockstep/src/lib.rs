@@ -7,6 +7,7 @@
 
 mod decision;
 mod facts;
+mod illness;
 mod record;
 mod report;
 mod rules;
@@ -14,7 +15,7 @@ mod terms;
 mod words;
 
 pub use decision::{Compares, Decision, Heals, decide};
-pub use facts::{Brick, Checkpoint, Current, Facts, Link, Mode, Names, Peer, Phase, Step};
+pub use facts::{Brick, Checkpoint, Current, Facts, Link, Mode, Names, Peer, Phase, Step, SystemDisk};
 pub use record::{Holder, Record, ReplicaId, Run};
 pub use report::Report;
 pub use rules::{Action, RULES, Rule};

@@ -11,7 +11,7 @@ use crate::postgresql::{catalog, data_directory, upgrade};
 use crate::program::{self, Call};
 use crate::systemd::systemctl;
 use crate::tls::scripts as tls;
-use crate::{NodeName, Output, World, backups, controls, drill, image, notify, programs, rgmanager, verify};
+use crate::{NodeName, Output, World, backups, controls, drill, image, notify, programs, rehearsal, rgmanager, verify};
 
 /// A fake program. It changes the simulated cluster and prints the same as the real program.
 type Fake = fn(&mut World, &NodeName, &Call<'_>) -> Output;
@@ -110,6 +110,7 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         verify::PROGRAM if world.nodes[node].files.contains_key(name) => verify::program,
         image::PROGRAM if world.nodes[node].files.contains_key(name) => image::jobs::start,
         notify::PROGRAM if world.nodes[node].files.contains_key(name) => notify::test,
+        rehearsal::PROGRAM if world.nodes[node].files.contains_key(name) => rehearsal::run,
         "query-image" => image::scripts::query,
         "sync-shards" if has("e2fsprogs") => image::scripts::sync_shards,
         "query-expiry" => backups::query_expiry,

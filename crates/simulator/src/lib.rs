@@ -29,6 +29,7 @@ mod pacemaker;
 mod postgresql;
 mod program;
 mod programs;
+mod rehearsal;
 mod rgmanager;
 mod store;
 mod systemd;

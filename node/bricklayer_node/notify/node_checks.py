@@ -60,7 +60,7 @@ class NodeChecks:
 
     def run(self) -> list[Finding]:
         checks = [self.disks, self.sectors, self.images, self.bricks, self.comparisons]
-        checks += [self.backups, self.certificates, self.answers]
+        checks += [self.backups, self.certificates, self.answers, self.rehearsals]
         findings = []
         for name, (rows, error) in in_children({it.__name__: partial(list, it()) for it in checks}, 20).items():
             key, node = f"check {name} {self.site.node}", self.site.node
@@ -173,6 +173,21 @@ class NodeChecks:
                     yield Finding(f"{name} {days}", f"{name} expires on {day}; run {self.site.command('apply')}")
                 else:
                     yield fine(f"{name} {days}", f"{name} is valid until {day}")
+
+    def rehearsals(self) -> Iterator[Finding]:
+        file, node = Path("/run/bricklayer/rehearsal/failures"), self.site.node
+        if not (cluster := self.cluster) or not file.exists():
+            return
+        reasons = dict(line.split("\t", 1) for line in file.read_text(errors="replace").splitlines())
+        # A rehearsal also fails without its brick.
+        causes = [f"node {node}", *(f"replicas {volume}" for volume, _, _ in own_bricks())]
+        for name in cluster.services:
+            key = f"rehearsal {name} {node}"
+            if name in reasons:
+                text = f"service {name} would not start on {node}: {reasons[name]}; run {self.site.command('status')}"
+                yield Finding(key, text, delay=SLOW_SECONDS, causes=causes, can_be_planned=True)
+            else:
+                yield fine(key, f"service {name} can start on {node}")
 
     def answers(self) -> Iterator[Finding]:
         """Pacemaker shows a service as started before it answers, and even if the supervisor has given up on it."""

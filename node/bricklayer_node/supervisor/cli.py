@@ -1,7 +1,7 @@
 """`supervisor run` is the daemon. Pacemaker's unit runs `supervisor delay-shutdown` after its stop.
 
-`supervisor probe RESOURCE` runs the check of a resource once. The daemon runs `supervisor limit-logs` every hour.
-`supervisor connect HOST PORT...` tries the address of a service.
+`supervisor probe RESOURCE...` runs the check of each resource once. The daemon runs `supervisor limit-logs` every hour.
+`supervisor connect HOST,PORT,... ...` tries the address of each service. Both print a line for each argument.
 """
 
 import itertools
@@ -14,11 +14,11 @@ from ..commands import PROGRAMS, own_program
 from ..containers import firewall
 from .checks import Checks
 from .cluster import delay_shutdown, is_managed
-from .connections import connect
+from .connections import connect_all
 from .logs import limit_logs
 from .memory import protect, protect_daemons
 from .postgresql import Server, postmasters
-from .probes import probe, read_checks
+from .probes import probe_all
 from .process import Process, kill_tree
 
 
@@ -41,7 +41,7 @@ def run() -> None:
     installed = program.stat().st_mtime_ns
     servers: dict[tuple[int, int], Server] = {}
     checks = Checks()
-    log_limiter = repairer = None
+    log_limiter = repairer = rehearsal = None
     for second in itertools.count():
         if program.stat().st_mtime_ns != installed:
             return
@@ -49,6 +49,9 @@ def run() -> None:
             protect_daemons()
         if second % 10 == 5 and (not repairer or repairer.poll() is not None) and firewall.is_lost():
             repairer = subprocess.Popen([*own_program("containers"), "repair"])
+        if second % 60 == 59 and (not rehearsal or rehearsal.poll() is not None):
+            with suppress(OSError):
+                rehearsal = subprocess.Popen([PROGRAMS / "rehearse", "run"], stderr=subprocess.DEVNULL)
         if second % 3600 == 3599 and (not log_limiter or log_limiter.poll() is not None):
             log_limiter = subprocess.Popen([*own_program("supervisor"), "limit-logs"])
         known, servers = servers, {}
@@ -66,8 +69,8 @@ def main(command: str, *arguments: str) -> None:
     commands: dict[str, Callable[..., None]] = {
         "run": run,
         "delay-shutdown": delay_shutdown,
-        "probe": lambda resource: print(probe(read_checks()[resource])),
-        "connect": lambda *target: print(connect(*target)),
+        "probe": lambda *resources: print(*probe_all(resources), sep="\n"),
+        "connect": lambda *targets: print(*connect_all(targets), sep="\n"),
         "limit-logs": limit_logs,
     }
     commands[command](*arguments)

@@ -1,6 +1,7 @@
 """Connects to the address of a service as a client would. Only `status` reads the result, so it restarts nothing."""
 
 import socket
+from collections.abc import Sequence
 from contextlib import suppress
 from itertools import takewhile
 from queue import SimpleQueue
@@ -33,3 +34,14 @@ def connect(host: str, *ports: str) -> str:
         Thread(target=try_port, args=(port,), daemon=True).start()
     reasons = list(takewhile(bool, (results.get() for _ in ports)))
     return f"failed\t{reasons[0]}" if len(reasons) == len(ports) else "passed\t-"
+
+
+def connect_all(targets: Sequence[str]) -> list[str]:
+    """Each target is a host and its ports, with commas between them."""
+    results = dict.fromkeys(targets, "")
+    threads = [Thread(target=lambda it: results.update({it: connect(*it.split(","))}), args=(it,)) for it in results]
+    for thread in threads:
+        thread.start()
+    for thread in threads:
+        thread.join()
+    return [results[it] for it in targets]

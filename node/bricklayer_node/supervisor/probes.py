@@ -4,10 +4,14 @@ from __future__ import annotations
 
 import json
 import os
+import select
 import signal
 import socket
 import subprocess
+import time
+from collections.abc import Sequence
 from contextlib import suppress
+from importlib import import_module
 from pathlib import Path
 from typing import NamedTuple, NoReturn
 from urllib.parse import urlsplit
@@ -137,3 +141,28 @@ def probe(check: Check) -> str:
     finally:
         signal.alarm(0)
     return "passed\t-"
+
+
+def probe_all(resources: Sequence[str]) -> list[str]:
+    """Runs the checks at once. A fork costs a small part of the start of Python."""
+    installed, pipes = read_checks(), []
+    checks = [installed[it] for it in resources]
+    if any(it.kind == "http" for it in checks):
+        import_module("http.client")
+    for check in checks:
+        reader, writer = os.pipe()
+        if not os.fork():
+            try:
+                os.write(writer, probe(check).encode(errors="replace"))
+            finally:
+                os._exit(0)
+        os.close(writer)
+        pipes.append(reader)
+    # A child that waits for a stalled volume does not get its alarm.
+    deadline = time.monotonic() + ANSWER_SECONDS + 2
+
+    def read(pipe: int) -> str:
+        is_ready = select.select([pipe], [], [], max(0, deadline - time.monotonic()))[0]
+        return (os.read(pipe, 1 << 16) if is_ready else b"").decode(errors="replace") or f"failed\t{NO_ANSWER}"
+
+    return [read(it) for it in pipes]

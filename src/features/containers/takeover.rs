@@ -3,8 +3,6 @@
 use super::images::state::{self, ContainerImages};
 use super::{Containers, firewall, sources};
 use crate::desired::Resource;
-use crate::desired::resources::container::PROGRAM;
-use crate::model::Next;
 use crate::observed::failover::takeover::{Gaps, Takeover};
 use crate::observed::roles::TakeoverCheck;
 use crate::tools::node;
@@ -15,11 +13,7 @@ impl TakeoverCheck for Containers {
             let [here, there] = [from, to].map(|it| cx.query(it, &node::has_path(path)));
             (gaps.need(&here), gaps.need(&there)) == (Some(&true), Some(&false))
         };
-        let all: Vec<_> = ContainerImages::all(cx).filter(|it| it.entry.service_name == name).collect();
-        if !all.is_empty() && is_lacking(gaps, PROGRAM) {
-            gaps.on_node.push(format!("{to} lacks {PROGRAM}: run {}", cx.suggest(Next::Apply)));
-        }
-        for images in all {
+        for images in ContainerImages::all(cx).filter(|it| it.entry.service_name == name) {
             for image in &images.wanted {
                 gaps.need(&images.on(image, to));
             }

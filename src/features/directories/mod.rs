@@ -6,13 +6,10 @@ use crate::desired::database::DatabaseFiles;
 use crate::desired::roles::SpecRules;
 use crate::desired::rules::services::all_resources;
 use crate::desired::{Resource, Service, Spec, conditions};
-use crate::model::{Condition, Findings, Next, ServiceName};
+use crate::model::{Condition, Findings, ServiceName};
 use crate::observed::PlanContext;
-use crate::observed::failover::takeover::{Gaps, Takeover};
-use crate::observed::roles::TakeoverCheck;
 use crate::plan::planner::{Assessment, Planner};
 use crate::plan::roles::ServiceRequirements;
-use crate::tools::node;
 use crate::tools::node::installation::{Installation, OwnFile};
 
 const AGENT_FILE: &str = "/usr/lib/ocf/resource.d/bricklayer/directory";
@@ -70,13 +67,5 @@ impl ServiceRequirements for Directories {
         let is_needed = has_directory(&cx.spec.services[service]);
         let nodes = cx.spec.nodes.keys().filter(|name| is_needed && cx.answers(name));
         nodes.map(|name| conditions::file_written(AGENT_FILE, name)).collect()
-    }
-}
-
-impl TakeoverCheck for Directories {
-    fn check_takeover(&self, &Takeover { cx, service, to, .. }: &Takeover<'_>, gaps: &mut Gaps) {
-        if has_directory(service) && gaps.need(&cx.query(to, &node::text_of(AGENT_FILE))) == Some(&None) {
-            gaps.on_node.push(format!("{to} lacks {AGENT_FILE}: run {}", cx.suggest(Next::Apply)));
-        }
     }
 }

@@ -9,9 +9,9 @@ use super::state::{
 use crate::desired::{Volume, lockstep as desired};
 use crate::features::rgmanager::state::Rgmanager;
 use crate::model::{LockstepStatus, Next, NodeName, Observed, ReplicaStatus, Risk, Status, VolumeName};
-use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::PacemakerState;
+use crate::observed::{PlanContext, system_disks};
 
 /// `None` unless the volume runs in lockstep.
 pub(super) fn status(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -> Option<LockstepStatus> {
@@ -101,6 +101,12 @@ fn without_fencing(cx: &PlanContext<'_>, pacemaker: &PacemakerState, volume: &Vo
     ))
 }
 
+/// A disk that is read-only has its own message.
+fn hung_disk(cx: &PlanContext<'_>, node: &NodeName) -> Option<String> {
+    let hint = format!("look for disk errors with `dmesg`, repair it, and reboot {node}");
+    system_disks::problems(cx, node).is_empty().then(|| format!("the system disk of {node} hangs: {hint}"))
+}
+
 fn uncovered(name: &VolumeName, reason: &str) -> String {
     format!("two faults can lose acknowledged writes of volume {name}, which does not run in lockstep: {reason}")
 }
@@ -123,6 +129,7 @@ fn reasons(cx: &PlanContext<'_>, pacemaker: &PacemakerState, name: &VolumeName, 
         let vitals = cx.query(node, &program::vitals(name.as_str()));
         let problem = vitals.known().and_then(|it| it.resync_problem.as_ref()).filter(|_| !record.is_in_sync());
         reasons.extend(problem.map(|problem| format!("the resync of volume {name} repeats on {node}: {problem}")));
+        reasons.extend(report.as_ref().filter(|it| it.ill).and_then(|_| hung_disk(cx, node)));
         if is_daemon_running(cx, name, node) == Some(false) {
             reasons.push(format!(
                 "the lockstep daemon of volume {name} does not run on {node}: run {}",

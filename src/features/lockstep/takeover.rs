@@ -43,7 +43,11 @@ pub(super) fn gap(takeover: &Takeover<'_>, name: &VolumeName, volume: &Volume, g
     if gaps.need(&vitals)?.hangs {
         return Some(format!("the lockstep daemon of volume {name} on {to} has no heartbeat"));
     }
-    let is_current = ReplicaRecord::of(pacemaker, name, volume).is_current(to) == Some(true);
+    let record = ReplicaRecord::of(pacemaker, name, volume);
+    if record.reports.get(to).is_some_and(|it| it.as_ref().is_some_and(|it| it.ill)) {
+        return Some(format!("the system disk of {to} does not work"));
+    }
+    let is_current = record.is_current(to) == Some(true);
     (!is_current).then(|| format!("the replica of volume {name} on {to} is not current"))
 }
 

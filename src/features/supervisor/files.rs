@@ -7,7 +7,7 @@ use crate::tools::node::runtime::launcher;
 pub(crate) const UNIT: &str = "bricklayer-supervisor.service";
 pub(super) const CHECKS_FILE: &str = "/etc/bricklayer/checks.json";
 
-pub(super) const PROGRAM: OwnFile = OwnFile::program("/usr/local/lib/bricklayer/supervisor", launcher!("supervisor"));
+pub(crate) const PROGRAM: OwnFile = OwnFile::program("/usr/local/lib/bricklayer/supervisor", launcher!("supervisor"));
 pub(super) const OF_SYSTEMD: [OwnFile; 2] = [
     OwnFile::plain("/etc/systemd/system/bricklayer-supervisor.service", include_str!("supervisor.service")),
     OwnFile::plain("/etc/systemd/system/pacemaker.service.d/bricklayer.conf", include_str!("pacemaker.conf")),

@@ -60,7 +60,7 @@ fn supervised_nodes(spec: &Spec) -> BTreeSet<&NodeName> {
 }
 
 /// An adopted cluster keeps its settings, except on the nodes whose services need the supervisor.
-fn nodes<'a>(cx: &'a PlanContext<'a>) -> Vec<&'a NodeName> {
+pub(super) fn nodes<'a>(cx: &'a PlanContext<'a>) -> Vec<&'a NodeName> {
     match CorosyncState::observed(cx) {
         None => Vec::new(),
         Some(state) if state.is_adopted() => supervised_nodes(cx.spec).into_iter().collect(),

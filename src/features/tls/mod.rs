@@ -51,7 +51,7 @@ impl Packages for Encryption {
 
 impl ClusterCheck for Encryption {
     fn obstacles(&self, cx: &PlanContext<'_>) -> Vec<Step> {
-        obstacles::before_first_change(cx)
+        obstacles::before_first_change(cx).into_iter().chain(obstacles::unfit_key(cx)).collect()
     }
 }
 

@@ -7,12 +7,13 @@ use super::program::{self, CheckedAuthority, FOLDER};
 use super::report::NodeTls;
 use super::state::ClusterTls;
 use super::{database, steps};
-use crate::desired::Volume;
+use crate::desired::{Volume, lockstep};
 use crate::features::access::options::{self as access, ADDRESSES, NAMES};
 use crate::model::{Blocked, Cause, Failure, Next, NodeName, Observed, Risk, SecretRef, Step, UnknownReason, Verb};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::observed::pool::TrustedPool;
+use crate::tools::gluster_options::is_on;
 use crate::tools::mount;
 
 pub(super) const PAUSE: &str = "all services and mounts pause, and clients outside the cluster must mount again";
@@ -142,4 +143,21 @@ fn lockout(cx: &PlanContext<'_>, is_checked: impl Fn(&Volume) -> bool) -> Option
 fn failure(cx: &PlanContext<'_>) -> Option<Blocked> {
     let why = cx.intent.retries_exhausted.values().next()?;
     Some(Blocked::new(Cause::Failed, format!("an earlier step has failed: {why}"), ""))
+}
+
+/// The agent connects to the bricks with the node's certificate. Without that, a pair in lockstep would never resync.
+pub(super) fn unfit_key(cx: &PlanContext<'_>) -> Option<Step> {
+    let gluster = GlusterState::observed(cx);
+    let has_tls = |name| gluster.volume(name).is_some_and(|it| is_on(&it.options, "client.ssl"));
+    let is_foreign = cx.intent.request.is_none() && !cx.spec.has_tls();
+    let (_, volume) = lockstep::volumes(cx.spec).find(|(name, _)| is_foreign && has_tls(*name))?;
+    let answers: Vec<_> = lockstep::nodes(volume).map(|name| (name, cx.query(name, &program::state()))).collect();
+    let (name, path) = answers.iter().find_map(|(name, it)| Some((name, it.known()?.unfit.as_ref()?)))?;
+    let because = format!("a resync cannot use the type of key of {path} on {name}");
+    let hint = "replace it with a certificate for a key of P-256, P-384, Ed25519, or RSA with 2048, 3072 or 4096 bits";
+    Some(Blocked::new(Cause::Refused, because, hint).step(
+        &steps::cluster(cx.spec),
+        Verb::Check,
+        "check the certificates",
+    ))
 }

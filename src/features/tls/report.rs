@@ -53,6 +53,8 @@ pub(crate) struct NodeTls {
     pub(super) certificates: BTreeMap<String, Certificate>,
     /// The files for GlusterFS that somebody else has installed.
     pub(super) foreign: Vec<String>,
+    /// One of them, if it is a certificate whose key the agent cannot use.
+    pub(super) unfit: Option<String>,
     /// Whether GlusterFS uses TLS for its management traffic.
     pub(crate) is_on: bool,
     pub(super) switch: Option<SwitchMark>,
@@ -106,6 +108,7 @@ impl NodeTls {
                 ["folder", state, _, _, _] => (node.has_files, node.needs_repair) = (true, state != "current"),
                 ["unlinked", ..] => node.needs_repair = true,
                 ["foreign", path, ..] => node.foreign.push(path.to_owned()),
+                ["unfit", path, ..] => node.unfit = Some(path.to_owned()),
                 ["authority", generation, fingerprint, expires, _] => {
                     let authority = Authority { fingerprint: fingerprint.to_owned(), expires: time(expires)? };
                     node.authorities.insert(number::<u16>(generation)?.into(), authority);

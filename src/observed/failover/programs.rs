@@ -4,15 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::takeover::{Gaps, Takeover};
 use crate::desired::database::DatabaseFiles;
-use crate::desired::roles::Lockstep;
 use crate::desired::rules::services::ServiceResource;
-use crate::desired::{Ip, Resource, Service, Spec, lockstep, packages};
+use crate::desired::{Ip, Resource, Service, Spec, packages};
 use crate::model::{Next, NodeName, ServiceName};
 use crate::observed::pacemaker::PacemakerState;
-use crate::observed::roles::LockstepState;
 use crate::observed::roles::StateRoles;
 use crate::observed::{PlanContext, agent_secrets, programs, systemd_units};
-use crate::tools::node::runtime::{Runtime, RuntimeState};
 use crate::tools::node::{self, network};
 use crate::tools::pacemaker::link_attribute;
 use crate::tools::systemd;
@@ -58,25 +55,11 @@ fn check_installation(takeover: &Takeover<'_>, gaps: &mut Gaps) {
         let lacking = packages::of_service(cx.spec, service, facts).filter(|it| !facts.packages.contains_key(*it));
         missing.extend(lacking.map(|package| format!("the package {package}")));
     }
-    let has_lockstep = service.volumes(cx.spec).any(|(volume, _)| Lockstep.has_agent(&pacemaker.cib, volume));
-    let of_mount = [lockstep::AGENT_FILE, lockstep::SCRIPT_FILE].into_iter().filter(|_| has_lockstep);
-    let mut files: Vec<String> = of_mount.map(str::to_owned).collect();
-    files.extend(database_files(cx.spec, name));
-    missing.extend(files.into_iter().filter(|path| gaps.need(&cx.query(to, &node::text_of(path))) == Some(&None)));
-    if has_lockstep && has_damaged_agent(cx, to) {
-        missing.push(Runtime::Agent.folder().to_owned());
-    }
+    let files = database_files(cx.spec, name);
+    missing.extend(files.filter(|path| gaps.need(&cx.query(to, &node::text_of(path))) == Some(&None)));
     if !missing.is_empty() {
         gaps.on_node.push(format!("{to} lacks {}: run {apply}", missing.join(", "), apply = cx.suggest(Next::Apply)));
     }
-}
-
-/// The running daemon does not notice that, but each mount starts the agent again.
-fn has_damaged_agent(cx: &PlanContext<'_>, node: &NodeName) -> bool {
-    let launcher = cx.query(node, &node::text_of(lockstep::SCRIPT_FILE));
-    let report = cx.query(node, &Runtime::Agent.query());
-    launcher.known().and_then(|text| Runtime::used_by(text.as_deref()?)) == Some(Runtime::Agent)
-        && report.known().is_some_and(|it| it.state == RuntimeState::Unusable)
 }
 
 fn database_files(spec: &Spec, service: &ServiceName) -> impl Iterator<Item = String> {

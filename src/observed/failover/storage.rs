@@ -16,12 +16,7 @@ pub(super) fn check(takeover: &Takeover<'_>, gaps: &mut Gaps) {
     let Takeover { cx, pacemaker, name: service_name, service, to, .. } = *takeover;
     // Corosync exits if it cannot store the new membership, and a mount fails if it cannot open its log.
     if let Some(all) = gaps.need(&cx.query(to, &filesystems::query())) {
-        gaps.in_cluster.extend(all.system.iter().filter_map(|disk| system_disks::read_only_message(to, disk)));
-        if all.is_tmp_full && service.volumes(cx.spec).next().is_some() {
-            gaps.on_node.push(format!(
-                "GlusterFS cannot mount while /tmp on {to} is full; free some space, and keep /tmp in a tmpfs"
-            ));
-        }
+        gaps.in_cluster.extend(all.iter().filter_map(|disk| system_disks::read_only_message(to, disk)));
     }
     let gluster = GlusterState::observed(cx);
     for (name, volume) in service.volumes(cx.spec) {

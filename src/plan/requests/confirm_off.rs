@@ -5,8 +5,8 @@
 //! long as it was not fenced, it may still write. Only somebody who has checked that it has no power can rule that out.
 
 use super::request::RequestPlanner;
-use crate::desired::conditions;
 use crate::desired::roles::Lockstep;
+use crate::desired::{conditions, lockstep};
 use crate::model::{
     Condition, Difference, NodeName, Place, Risk, Sentence, Step, Subject, SubjectKind, SubjectState, Verb,
 };
@@ -17,7 +17,7 @@ use crate::plan::planner::Assessment;
 use crate::plan::safety::Rule;
 use crate::plan::split_brain;
 use crate::tools::corosync::stop_waiting;
-use crate::tools::pacemaker;
+use crate::tools::{self, pacemaker};
 
 pub(super) struct ConfirmOff<'a>(pub(super) &'a NodeName);
 
@@ -36,6 +36,27 @@ pub(crate) fn off(node: &NodeName) -> Condition {
     subject(node).is(SubjectState::Off)
 }
 
+/// The lockstep daemons repeat the declaration after a reboot of their node, until `node` returns.
+fn remember(&RunningCluster { cx, .. }: &RunningCluster<'_>, node: &NodeName, found: &mut Assessment) {
+    let shares_volume = |it: &&NodeName| {
+        lockstep::volumes_on(cx.spec, node).any(|volume| cx.spec.volumes[volume].has_brick_on(it)) && cx.answers(it)
+    };
+    let path = format!("{}/{node}", lockstep::DECLARED_OFF);
+    for survivor in cx.spec.nodes.keys().filter(shares_volume) {
+        if cx.query(survivor, &tools::node::text_of(&path)).known() == Some(&None) {
+            let summary = Sentence::new("remember that").node(node).words("is off,").on(survivor);
+            let (place, command) = (Place::On(survivor.clone()), tools::node::write(&path, ""));
+            let step = Step::run(&subject(node), Verb::Write, summary, place, command).part(survivor);
+            found.add_step(
+                step.because(Difference::changed("after a reboot", "waits", "goes on")).at_risk(
+                    Risk::Destructive,
+                    format!("{survivor} no longer fences {node} before it starts services"),
+                ),
+            );
+        }
+    }
+}
+
 pub(super) fn assess(cluster: &RunningCluster<'_>, node: &NodeName, found: &mut Assessment) {
     let summary = Sentence::new("confirm that").node(node).words("is off");
     let member = cluster.pacemaker.state.member(node.as_str());
@@ -49,6 +70,7 @@ pub(super) fn assess(cluster: &RunningCluster<'_>, node: &NodeName, found: &mut 
     if let Some(blocked) = blocked {
         return found.add_step(blocked.step(&subject(node), Verb::Confirm, summary).provides(off(node)));
     }
+    remember(cluster, node, found);
     let waiting: Vec<&NodeName> = waiting_for_all(cluster.cx).collect();
     for waiter in &waiting {
         let summary = Sentence::new("stop waiting for").node(node).on(waiter);

@@ -68,6 +68,25 @@ fn all_enabled_services_start_with_the_one_command_that_status_suggests() {
 }
 
 #[test]
+fn a_survivor_starts_after_its_own_reboot_until_the_node_that_was_declared_off_returns() {
+    let (cluster, started) = (PAIR.deployed(), [Some(ServicePhase::Started)]);
+    black_out(&cluster, &["node01"]);
+    fulfil(&cluster, recover(&["node01"]));
+    black_out(&cluster, &["node01"]);
+    assert_eq!(states(&cluster), started);
+
+    cluster.sim.world().fence_modes.clear();
+    cluster.sim.world().boot(&node("node01"));
+    cluster.pass(120);
+    cluster.converge();
+    cluster.sim.world().pull_plug(&node("node01"));
+    cluster.pass(120);
+    assert_eq!(states(&cluster), started, "it is fenced, and the other replica is the only current one again");
+    black_out(&cluster, &["node01"]);
+    assert_ne!(states(&cluster), started);
+}
+
+#[test]
 fn nothing_changes_unless_the_nodes_are_off_and_the_others_can_go_on() {
     let pair = PAIR.deployed();
     assert_refused(&pair, recover(&["node02"]), &["node02 answers, so it is not off"]);

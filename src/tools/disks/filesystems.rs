@@ -6,13 +6,6 @@ use crate::tools::{field, succeeded};
 
 const QUERY_FILESYSTEMS: Script = script!("query-filesystems", "query-filesystems.sh");
 
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct NodeFilesystems {
-    pub system: Vec<SystemDisk>,
-    /// A client of a volume copies its configuration to `/tmp`, whatever `TMPDIR` says (`mgmt_getspec_cbk`).
-    pub is_tmp_full: bool,
-}
-
 /// The file system of `/var/lib` or `/var/log`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SystemDisk {
@@ -26,25 +19,24 @@ pub struct SystemDisk {
 }
 
 #[must_use]
-pub fn query() -> Query<NodeFilesystems> {
+pub fn query() -> Query<Vec<SystemDisk>> {
     Query { command: Command::reads(Program::Script(QUERY_FILESYSTEMS), [""; 0]), read }
 }
 
-fn read(output: &Output) -> Result<NodeFilesystems, ReadError> {
+fn read(output: &Output) -> Result<Vec<SystemDisk>, ReadError> {
     succeeded(output, "coreutils")?;
-    let mut all = NodeFilesystems::default();
+    let mut all = Vec::new();
     for line in output.stdout.lines() {
         match line.split('\t').collect::<Vec<_>>()[..] {
-            ["system", mount, size, free, inodes, access @ ("ro" | "rw")] => all.system.push(SystemDisk {
+            ["system", mount, size, free, inodes, access @ ("ro" | "rw")] => all.push(SystemDisk {
                 mount: mount.to_owned(),
                 size_kib: kib(size)?,
                 free_kib: kib(free)?,
                 free_inodes: field(inodes)?,
                 is_read_only: access == "ro",
             }),
-            ["full", "/tmp"] => all.is_tmp_full = true,
             _ => return Err(ReadError::Garbled(format!("`{line}`"))),
         }
     }
-    if all.system.is_empty() { Err(ReadError::Garbled("no file system is listed".to_owned())) } else { Ok(all) }
+    if all.is_empty() { Err(ReadError::Garbled("no file system is listed".to_owned())) } else { Ok(all) }
 }

@@ -2,11 +2,13 @@
 # device. Standard input has the options of the agent, as Pacemaker passes them.
 #
 # Devices lock an account or hang after too many logins. So a success is reused for five minutes, unless an option, a
-# secret or the agent has changed. A failure is reused only briefly, so that it does not slow down every query.
+# secret, the agent or any other program has changed. A failure is reused only briefly, so that it does not slow down
+# every query.
 # shellcheck disable=SC2154 # see agent.sh
 cache=${BRICKLAYER_FENCE_CHECKS:-/run/bricklayer-fence-checks}
 key_file=$(printf '%s\n' "$options" | sed -n 's/^identity_file=//p')
-files=$(stat -c '%n %i %z' -- /etc/bricklayer/secrets/* "$key_file" "$(command -v "$agent")" 2>/dev/null || :)
+files=$(stat -c '%n %i %z' -- /etc/bricklayer/secrets/* "$key_file" "$(command -v "$agent")" /usr/bin /usr/sbin \
+  /var/lib/dpkg/status 2>/dev/null || :)
 
 read_clock() {
   read -r now _ </proc/uptime

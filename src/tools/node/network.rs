@@ -13,6 +13,16 @@ pub fn interfaces(network: &str) -> Query<Vec<String>> {
     Query { command: Command::reads(Program::Tool("ip"), args), read: read_interfaces }
 }
 
+/// Finds the addresses of a node in `network`.
+#[must_use]
+pub fn addresses(network: &str) -> Query<Vec<IpAddr>> {
+    let read = |output: &Output| {
+        let address = |line: &str| line.split_whitespace().nth(3)?.split('/').next()?.parse().ok();
+        succeeded(output, "iproute2").map(|()| output.stdout.lines().filter_map(address).collect())
+    };
+    Query { command: interfaces(network).command, read }
+}
+
 fn read_interfaces(output: &Output) -> Result<Vec<String>, ReadError> {
     succeeded(output, "iproute2")?;
     // Example: `2: eth0    inet 192.168.7.11/24 brd … scope global eth0`. Virtual interfaces are listed as `eth0@if5`.

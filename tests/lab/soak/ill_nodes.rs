@@ -46,6 +46,29 @@ fn a_service_leaves_a_node_whose_system_disk_is_read_only_or_hangs() {
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_survivor_starts_after_its_own_reboot_until_the_node_that_was_declared_off_returns() {
+    let cluster = deploy_with_image(&[]);
+    let (lab, (lost, survivor)) = (&cluster.lab, cluster.active_and_standby());
+    let client = cluster.start_client();
+    lab.set_hypervisor_mode("refuses");
+    lab.run(&["unplug", lost, survivor]).exits(0);
+    lab.run(&["plug", survivor]).exits(0);
+    await_status(&cluster, 2, "cluster recover");
+    lab.bricklayer(&["cluster", "recover", "--yes", "--off", lost, &cluster.spec]).exits(0);
+    for command in ["cut", "boot"] {
+        lab.run(&[command, survivor]).exits(0);
+    }
+    lab.wait_until_booted(survivor);
+    lab.wait_for_service_on(survivor, SERVICE);
+
+    lab.set_hypervisor_mode("works");
+    lab.run(&["plug", lost]).exits(0);
+    cluster.assert_intact(client);
+    lab.sh(survivor, &format!("test ! -e /var/lib/bricklayer/declared-off/{lost}"));
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_standby_that_keeps_stalling_is_left_behind_and_one_with_an_empty_record_returns() {
     let cluster = deploy_with_image(&[]);
     let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());

@@ -34,6 +34,7 @@ mod power_cuts;
 mod programs;
 mod random_faults;
 mod readiness;
+mod rehearsal;
 mod removal;
 mod replace_node;
 mod resync;

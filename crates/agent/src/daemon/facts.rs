@@ -2,14 +2,13 @@
 
 use std::time::Duration;
 
-use lockstep::{Brick, Current, Facts, Heals, Holder, Mode, Peer, Phase, Report};
+use lockstep::{Brick, Current, Facts, Heals, Holder, Mode, Peer, Phase, Report, SystemDisk};
 
 use super::actions::{LONGEST_PAUSE, Situation};
 use super::guests;
 use super::rounds::Daemon;
 use super::state::Reach;
 use super::stored::StoredFile;
-use super::system_disk::Health;
 use crate::error::Result;
 use crate::notes::{Defect, Note};
 use crate::system::processes::Process;
@@ -50,6 +49,7 @@ impl Daemon {
         Facts {
             epoch: record.epoch,
             brick: self.disks.brick,
+            system_disk: self.system_disk.health,
             blames: self.disks.blames,
             step: state.step,
             sealed: state.sealed_epoch == Some(record.epoch),
@@ -97,6 +97,7 @@ impl Daemon {
             peer_detached: report.detached,
             peer_indexed: report.indexed,
             peer_untouched: report.untouched,
+            peer_ill: report.ill,
             ..now.facts
         };
     }
@@ -174,7 +175,7 @@ impl Daemon {
             behind: self.is_behind,
             indexed: facts.indexed,
             untouched: facts.untouched,
-            ill: self.system_disk.health != Health::Working,
+            ill: facts.system_disk != SystemDisk::Working,
             sluggish: self.disks.stalls.is_sluggish(uptime()),
         })
     }

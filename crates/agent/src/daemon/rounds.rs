@@ -17,7 +17,7 @@ use signal_hook::consts::{SIGTERM, SIGUSR1};
 
 use super::actions::Situation;
 use super::client::links::Links;
-use super::cluster::{Cluster, Publisher};
+use super::cluster::{Cluster, Declaration, Publisher};
 use super::disk::Disks;
 use super::generation::Generations;
 use super::guests;
@@ -28,7 +28,7 @@ use super::node::Node;
 use super::repairs::Repairs;
 use super::setup::Setup;
 use super::stored::{Stored, StoredFile};
-use super::system_disk::SystemDisk;
+use super::system_disk::SystemDiskWatch;
 use crate::error::{Kind, Result};
 use crate::layout::read_graph;
 use crate::notes::Note;
@@ -49,7 +49,7 @@ pub struct Daemon {
     pub generations: Generations,
     pub cluster: Cluster,
     pub links: Links,
-    pub system_disk: SystemDisk,
+    pub system_disk: SystemDiskWatch,
     pub asks: bool,
     pub is_behind: bool,
     pub has_guest: bool,
@@ -59,6 +59,7 @@ pub struct Daemon {
     peer_is_behind: bool,
     repairs: Repairs,
     syncer: Helper,
+    declaration: Declaration,
     publisher: Publisher,
     resolver: Resolver,
     /// The action that has not succeeded yet.
@@ -128,11 +129,12 @@ impl Daemon {
         }
         Ok(Self {
             disks: Disks::new(&node),
+            declaration: Declaration::about(&node.setup.peer),
             node,
             generations: Generations::new(&volume),
             cluster: Cluster::new(),
             links: Links::default(),
-            system_disk: SystemDisk::new(&volume),
+            system_disk: SystemDiskWatch::new(&volume),
             asks: false,
             is_behind: false,
             has_guest: false,
@@ -194,7 +196,7 @@ impl Daemon {
         if decision.action.is_some() && self.cluster.viewed_at.take_if(|it| *it + OLDEST_VIEW < began).is_some() {
             return Ok(Next::Now);
         }
-        let decision = self.system_disk.make_way(&now, decision, self.cluster.is_spare());
+        self.system_disk.make_way(&now.facts, decision.leaves, self.cluster.is_spare());
         let has_news = self.keep_up(&now, &decision, is_rare)?;
         Ok(if self.act(&now, &decision) || has_news { Next::Now } else { self.next(&now.facts) })
     }
@@ -233,6 +235,9 @@ impl Daemon {
         }
         if self.node.identity.is_none() {
             return Err(Kind::Busy.because("the bricks have not run yet"));
+        }
+        if let Err(error) = self.declaration.keep(&self.node, &self.cluster.view, facts) {
+            self.log_failure("declaration", &error);
         }
         self.keep_client(facts);
         self.node.host.workers.drop_stale_job(decision.action, facts.brick == Brick::Down);

@@ -14,7 +14,7 @@ pub mod graph;
 mod header;
 mod io_errors;
 mod jobs;
-mod loop_device;
+pub mod loop_device;
 mod manual;
 mod moves;
 mod outline;

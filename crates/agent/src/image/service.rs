@@ -100,6 +100,7 @@ impl ServiceMount {
         if needs_check {
             check_before_use(places, &self.root, is_service)?;
         }
+        files::make_folder(&self.root)?;
         mount_files(places, &self.root, wsync)?;
         require_root(places, &self.root)
     }

@@ -4,7 +4,7 @@
 
 use std::fs::File;
 use std::io;
-use std::os::fd::AsRawFd;
+use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 
@@ -147,6 +147,14 @@ pub fn start_protected(command: &mut Command) -> &mut Command {
     };
     // SAFETY: the closure makes only system calls, and allocates nothing.
     unsafe { command.pre_exec(protect) }
+}
+
+/// Has the kernel queue the ICMP errors of a socket.
+pub fn keep_icmp_errors(socket: &OwnedFd, is_ipv4: bool) -> io::Result<()> {
+    let (level, name) = if is_ipv4 { (libc::SOL_IP, libc::IP_RECVERR) } else { (libc::SOL_IPV6, libc::IPV6_RECVERR) };
+    let on: i32 = 1;
+    // SAFETY: the option reads the four bytes of that number during the call.
+    checked(unsafe { libc::setsockopt(socket.as_raw_fd(), level, name, (&raw const on).cast(), 4) }).map(drop)
 }
 
 /// Ends this process after some time, also if it has become another program by then.

@@ -181,7 +181,7 @@ fn power_cycle(world: &mut World, target: &NodeName, back_after_ms: Option<u64>)
 
 /// `stonith_admin --confirm`: an administrator confirms that a node is off. The cluster counts it as fenced without
 /// using a device.
-pub(super) fn confirm_off(world: &mut World, at: &NodeName, target: &NodeName) {
+pub(crate) fn confirm_off(world: &mut World, at: &NodeName, target: &NodeName) {
     let now = world.clock_ms;
     let dc = partition::dc_of(world, at).unwrap_or_else(|| at.clone());
     let fencing = FencingEntry {

@@ -123,7 +123,7 @@ pub fn query_ports(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output 
     printed(text)
 }
 
-fn port_state(world: &World, at: &NodeName, target: &str) -> &'static str {
+pub(crate) fn port_state(world: &World, at: &NodeName, target: &str) -> &'static str {
     let (host, port) = target.rsplit_once(':').unwrap_or((target, ""));
     let host = host.trim_start_matches('[').trim_end_matches(']');
     if world.resolve(at, host).is_empty() {

@@ -1,13 +1,15 @@
 //! The rounds of the lockstep daemon.
 
-use lockstep::{Heals, decide};
+use lockstep::{Brick, Current, Facts, Heals, Peer, decide};
 
 use super::report::{self, Report};
 use super::state::LockstepState;
+use crate::fencing::fencer;
 use crate::gluster::state::{BrickRef, Volume};
+use crate::pacemaker::partition;
 use crate::systemd::state::Active;
 use crate::world::node::Node;
-use crate::{NodeName, World};
+use crate::{NodeName, World, corosync};
 
 /// The most rounds of each daemon in one step of the simulated time. A daemon that has acted starts its next round at
 /// once.
@@ -47,6 +49,7 @@ fn run_round(world: &mut World, state: &mut LockstepState) -> bool {
     let Some(seen) = state.observe(world) else { return false };
     let facts = &seen.facts;
     let decision = decide(facts);
+    keep_declaration(world, state, facts);
     state.volatile.runs_healer = decision.heals == Heals::Data;
     let report = Report {
         run: state.volatile.run,
@@ -64,6 +67,30 @@ fn run_round(world: &mut World, state: &mut LockstepState) -> bool {
     let has_published = report::publish(world, &state.setup, &report, decision.gate);
     state.forget_failed_start(world, facts, decision.gate);
     state.act(world, decision, &seen) || has_published
+}
+
+/// Repeats the user's declaration that the peer is off, until that returns.
+fn keep_declaration(world: &mut World, state: &LockstepState, facts: &Facts) {
+    let (node, peer) = (&state.setup.node, &state.setup.peer);
+    if facts.peer == Peer::Off || facts.peer == Peer::Unknown && state.volatile.noted_run.is_some() {
+        return;
+    }
+    let path = format!("/var/lib/bricklayer/declared-off/{peer}");
+    if !world.nodes[node].files.contains_key(&path) {
+        return;
+    }
+    let is_alone = corosync::daemon::running_daemon(world, node).is_some_and(|it| !it.members.contains_key(peer));
+    if facts.peer == Peer::Member {
+        world.node_mut(node).files.remove(&path);
+    } else if (facts.current, facts.brick) == (Current::Me, Brick::Up)
+        && is_alone
+        && partition::dc_of(world, node).is_some()
+    {
+        world.node_mut(node).corosync.iter_mut().for_each(|it| it.saw_all = true);
+        if corosync::quorum::has_votes(world, node) {
+            fencer::confirm_off(world, node, peer);
+        }
+    }
 }
 
 /// Whether a daemon's healer copies from the brick `source` now.

@@ -3,23 +3,29 @@
 use crate::program::{Call, failed, printed};
 use crate::{NodeName, Output, World};
 
-/// Simulates `python3 -IS supervisor probe RESOURCE`.
+/// Simulates `python3 -IS supervisor probe RESOURCE...` and `connect TARGET...`.
 pub fn probe(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
-    if let ["-IS", _, "connect", host, ports @ ..] = call.args {
-        return super::sockets::connect(world, at, host, ports);
+    if let ["-IS", _, "connect", targets @ ..] = call.args {
+        let connect = |target: &&str| {
+            let words: Vec<&str> = target.split(',').collect();
+            super::sockets::connect(world, at, words[0], &words[1..]).stdout
+        };
+        return printed(targets.iter().map(connect).collect::<String>());
     }
-    let ["-IS", _, "probe", resource] = call.args else {
+    let ["-IS", _, "probe", resources @ ..] = call.args else {
         return failed(2, "python3: the simulator runs only checks\n");
     };
     let node = &world.nodes[at];
-    if node.files.get("/etc/bricklayer/checks.json").is_none_or(|it| !it.text.contains(&format!("\"{resource}\""))) {
+    let checks = node.files.get("/etc/bricklayer/checks.json").map_or("", |it| &it.text);
+    if let Some(resource) = resources.iter().find(|it| !checks.contains(&format!("\"{it}\""))) {
         return failed(1, format!("KeyError: '{resource}'\n"));
     }
-    printed(match node.broken.get(*resource) {
+    let result = |resource: &&str| match node.broken.get(*resource) {
         Some(reason) => format!("overdue\t{reason}\n"),
         None if node.resources.contains_key(*resource) => "passed\t-\n".to_owned(),
         None => "failed\t[Errno 111] Connection refused\n".to_owned(),
-    })
+    };
+    printed(resources.iter().map(result).collect::<String>())
 }
 
 /// The modules of Samba in Debian 12: those in `smbd`, and the files of `samba-vfs-modules`.

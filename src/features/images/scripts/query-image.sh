@@ -1,8 +1,14 @@
 # query-image VOLUME BRICK: prints what this node has of an image. BRICK is `-` if it has no brick with data.
-set -eu
+set -euf
 volume=$1 brick=$2
 run=/run/bricklayer/image-$volume disk=$brick/.bricklayer-image/disk
-line() { printf '%s\t%s\n' "$1" "$(printf %s "$2" | tr -s '\t\n ' ' ')"; }
+# Each plan runs this for each image, so it starts few programs. The shell drops the zero bytes of an output.
+line() {
+  printf '%s\t' "$1"
+  # shellcheck disable=SC2086 # this joins the lines
+  set -- $2
+  printf '%s\n' "$*"
+}
 
 # The job comes first. If it has ended, the other lines show its result.
 if systemctl is-active --quiet "bricklayer-image-$volume.service"; then
@@ -12,8 +18,8 @@ elif [ -e "$run/failure" ]; then
 fi
 
 # XFS answers this from memory, also while the volume stalls.
-path=$(findmnt -nc -o TARGET -S "/dev/bricklayer/$volume" | head -n 1)
-if [ -n "$path" ] && blocks=$(stat -f -c '%a %S' -- "$path" 2>/dev/null); then
+if [ -b "/dev/bricklayer/$volume" ] && path=$(findmnt -ncf -o TARGET -S "/dev/bricklayer/$volume") &&
+  blocks=$(stat -f -c '%a %S' -- "$path" 2>/dev/null); then
   line free "$((${blocks% *} * ${blocks#* }))"
 fi
 
@@ -22,8 +28,8 @@ damaged=''
 if [ -e "$disk" ]; then damaged=$(/usr/local/lib/bricklayer/image damage "$brick" 2>/dev/null) || :; fi
 if [ -n "$damaged" ]; then line damaged "$damaged"; fi
 if [ -s "$disk" ] && [ "$damaged" != header ]; then
-  line header "$(head -c 512 -- "$disk" | tr -d '\000')"
-  line outline "$(head -c 4096 -- "$disk" | tail -c +513 | tr -d '\000')"
+  line header "$(head -c 512 -- "$disk")"
+  line outline "$(dd if="$disk" bs=512 skip=1 count=7 status=none)"
 fi
 if [ -d "$brick/.shard" ]; then line shards "$(find "$brick/.shard" -mindepth 1 -maxdepth 1 -printf . | wc -c)"; fi
 first=$(find "$brick" -mindepth 1 -maxdepth 1 ! -name '.glusterfs*' ! -name .shard ! -name .bricklayer-image \

@@ -12,6 +12,7 @@ use std::fmt::Write;
 
 use sha2::{Digest, Sha256};
 
+use crate::desired::lockstep::DECLARED_OFF;
 use crate::model::{Command, Program, Query};
 use crate::tools::node::installation::{Installation, OwnFile};
 use crate::tools::node::runtime::{agent_launcher, resource_agent};
@@ -32,7 +33,7 @@ pub(crate) const INSTALLATION: Installation = Installation {
               nftables table, a control group and a volfile for the service's client.",
     files: &[DAEMON, AGENT],
     units: &["bricklayer-lockstep-*", "bricklayer-clock-*"],
-    state: &["/var/lib/bricklayer/lockstep", "/run/bricklayer-lockstep-*.version"],
+    state: &["/var/lib/bricklayer/lockstep", DECLARED_OFF, "/run/bricklayer-lockstep-*.version"],
     ..Installation::NOTHING
 };
 

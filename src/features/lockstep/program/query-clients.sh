@@ -4,6 +4,8 @@
 #   mount PATH       the volume is also mounted there
 #   client ADDRESS   another machine is connected to a brick of this node
 set -u
+# A plan asks before it knows that the volume has moved.
+if [ -e "/var/lib/bricklayer/lockstep/$1/record" ]; then exit 0; fi
 volume=$1 mount_point=$(readlink -m -- "$2")
 shift 2
 

@@ -29,19 +29,43 @@ pub(super) fn observe(cx: &PlanContext<'_>) -> AddressReport {
     let Some(Observed::Known(pacemaker)) = cx.spec.has_manager().then(|| PacemakerState::observed(cx)) else {
         return report;
     };
+    let mut probes = Vec::new();
     for (name, node, seen) in programs::of_running_services(cx, &pacemaker) {
         let Some(seen) = seen.known() else { continue };
         for resource in &cx.spec.services[name].resources {
             let Resource::Ip(ip) = resource else { continue };
             let address = ip.address.address;
             for entry in programs::of_service(cx.spec, name) {
-                let targets = ports(&entry, seen, address).into_iter().map(|port| SocketAddr::new(address, port));
-                probe(cx, (&entry, node), &targets.collect::<Vec<_>>(), &mut report);
+                let targets: Vec<_> =
+                    ports(&entry, seen, address).iter().map(|it| SocketAddr::new(address, *it)).collect();
+                if !targets.is_empty() {
+                    probes.push(Probe { client: client(cx, &entry, node), entry, node, targets });
+                }
             }
             report.notices.extend(unused(cx, name, seen, address));
         }
     }
+    for it in &probes {
+        probe(cx, it, &probes, &mut report);
+    }
     report
+}
+
+struct Probe<'a> {
+    entry: ServiceResource<'a>,
+    /// It runs the service.
+    node: &'a NodeName,
+    client: Option<&'a NodeName>,
+    targets: Vec<SocketAddr>,
+}
+
+fn can_probe(cx: &PlanContext<'_>, node: &NodeName) -> bool {
+    cx.query(node, &node::text_of(PROGRAM.path)).known().is_some_and(|it| it.as_deref() == Some(PROGRAM.text))
+}
+
+fn client<'a>(cx: &PlanContext<'a>, entry: &ServiceResource<'a>, node: &NodeName) -> Option<&'a NodeName> {
+    let has_firewall = cx.spec.exceptions.contains_key(&Exception::ClosedPort);
+    cx.spec.eligible_nodes(entry.service).into_iter().find(|it| *it != node && !has_firewall && can_probe(cx, it))
 }
 
 /// The TCP ports of a resource on `address`. Shares have checks of their own.
@@ -65,32 +89,25 @@ fn listening(entry: &ServiceResource<'_>, seen: &RunningPrograms) -> impl Iterat
 }
 
 /// One port that answers is enough: an image can publish more ports than its configuration uses.
-fn probe(
-    cx: &PlanContext<'_>,
-    (entry, node): (&ServiceResource<'_>, &NodeName),
-    targets: &[SocketAddr],
-    report: &mut AddressReport,
-) {
-    let Some(target) = targets.first() else { return };
-    let can_probe = |node: &&NodeName| {
-        cx.query(node, &node::text_of(PROGRAM.path)).known().is_some_and(|it| it.as_deref() == Some(PROGRAM.text))
-    };
+fn probe(cx: &PlanContext<'_>, own: &Probe<'_>, all: &[Probe<'_>], report: &mut AddressReport) {
+    let (Probe { entry, targets, .. }, node, client) = (own, own.node, own.client);
+    let target = targets[0];
     let failure = |from: &NodeName| {
-        cx.query(from, &state::connect(targets)).known().map(|result| match result {
+        // All probes of a client share one query.
+        let together = all.iter().filter(|it| it.client == Some(from)).map(|it| &it.targets[..]);
+        let together: Vec<_> = if client == Some(from) { together.collect() } else { vec![targets] };
+        state::connect(cx, from, &together, targets).known().map(|result| match result {
             ProbeResult::Passed => None,
             ProbeResult::Failed(reason) | ProbeResult::Overdue(reason) => Some(reason.clone()),
         })
     };
-    let has_firewall = cx.spec.exceptions.contains_key(&Exception::ClosedPort);
-    let client =
-        cx.spec.eligible_nodes(entry.service).into_iter().filter(|it| *it != node && !has_firewall).find(can_probe);
     let from_client = match client.map(failure) {
         Some(None | Some(None)) => return,
         Some(Some(reason)) => reason,
         None => None,
     };
     let (name, id) = (entry.service_name, entry.id());
-    match (Some(node).filter(can_probe).and_then(failure), client.zip(from_client)) {
+    match (Some(node).filter(|it| can_probe(cx, it)).and_then(failure), client.zip(from_client)) {
         (Some(Some(reason)), _) => {
             let restart = cx.suggest(Next::Restart(name));
             let hint = format!("check the firewall of {node} and the port of {id}, then run {restart}");

@@ -1,5 +1,6 @@
 //! Runs the check of each started resource once. A node runs only the checks that `apply` has installed on it.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::Path;
 
@@ -9,7 +10,7 @@ use crate::desired::resources::Compose;
 use crate::features::supervisor::files::PROGRAM;
 use crate::model::Next;
 use crate::model::{
-    Command, NodeName, NodeQuery, Observed, Output, Program, Query, ReadError, ServiceName, shell_word,
+    Command, NodeName, NodeQuery, Observed, Output, Program, Query, ReadError, ServiceName, UnknownReason, shell_word,
 };
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
@@ -19,6 +20,7 @@ use crate::tools::{node, rows, succeeded};
 /// How many log files a hint names.
 const MAX_LOGS: usize = 3;
 
+#[derive(Clone)]
 pub(super) enum ProbeResult {
     Passed,
     Failed(String),
@@ -34,20 +36,43 @@ pub(super) struct CheckedResource<'a> {
     pub(super) node: &'a NodeName,
     /// `None` unless the node is known to have the check of the spec.
     pub(super) result: Option<Observed<ProbeResult>>,
+    command: Command,
 }
 
 impl<'a> CheckedResource<'a> {
+    /// One query runs all checks of a node, because the start of Python takes longer than a check.
     pub(super) fn all(cx: &'a PlanContext<'a>) -> impl Iterator<Item = Self> {
-        settings::all(cx.spec).filter_map(move |(_, entry)| {
+        let running = settings::all(cx.spec).filter_map(|(_, entry)| {
             let id = entry.id();
             let node = PacemakerState::observed(cx).known()?.node_running(cx.spec, &id).filter(|it| cx.answers(it))?;
+            Some((entry, id, node))
+        });
+        let running: Vec<_> = running.collect();
+        let mut by_node = BTreeMap::<&NodeName, Vec<&str>>::new();
+        running.iter().for_each(|(_, id, node)| by_node.entry(*node).or_default().push(id));
+        let run = |(node, ids): (&'a NodeName, Vec<&str>)| {
             let has = |path, text: &str| {
                 cx.query(node, &node::text_of(path)).known().is_some_and(|it| it.as_deref() == Some(text))
             };
-            let is_installed = has(settings::FILE, &settings::text(cx.spec, node)?) && has(PROGRAM.path, PROGRAM.text);
-            let result = is_installed.then(|| cx.query(node, &probe(&id)));
+            let is_installed = settings::text(cx.spec, node).is_some_and(|it| has(settings::FILE, &it))
+                && has(PROGRAM.path, PROGRAM.text);
+            let query = run_supervisor("probe", ids);
+            (node, (is_installed.then(|| cx.query(node, &query)), query.command))
+        };
+        let answers: BTreeMap<_, _> = by_node.into_iter().map(run).collect();
+        running.into_iter().map(move |(entry, id, node)| {
+            let (answer, command) = &answers[node];
+            let result = answer.as_ref().map(|it| result_for(it, (node, command), &id));
             let compose = if let Resource::Compose(it) = entry.resource { Some(it) } else { None };
-            Some(Self { service: entry.service_name, id, unit: entry.unit(), compose, node, result })
+            Self {
+                service: entry.service_name,
+                id,
+                unit: entry.unit(),
+                compose,
+                node,
+                result,
+                command: command.clone(),
+            }
         })
     }
 
@@ -73,29 +98,58 @@ impl<'a> CheckedResource<'a> {
     }
 
     pub(super) fn query(&self) -> NodeQuery {
-        NodeQuery { node: self.node.clone(), command: probe(&self.id).command }
+        NodeQuery { node: self.node.clone(), command: self.command.clone() }
     }
 }
 
-fn probe(resource: &str) -> Query<ProbeResult> {
-    let command = Command::reads(Program::Tool("/usr/bin/python3"), ["-IS", PROGRAM.path, "probe", resource]);
-    Query { command, read }
-}
+/// The words before the first resource or target.
+const FIXED_ARGUMENTS: usize = 3;
 
-/// Passes if a program answers on one of `targets`, which have the same address.
-pub(super) fn connect(targets: &[SocketAddr]) -> Query<ProbeResult> {
-    let words = ["-IS", PROGRAM.path, "connect"].map(str::to_owned).into_iter();
-    let words = words.chain(targets.first().map(|it| it.ip().to_string()));
-    let words = words.chain(targets.iter().map(|it| it.port().to_string()));
+/// It has a result for each argument.
+fn run_supervisor(action: &str, arguments: Vec<&str>) -> Query<Vec<ProbeResult>> {
+    let words = ["-IS", PROGRAM.path, action].into_iter().chain(arguments);
     Query { command: Command::reads(Program::Tool("/usr/bin/python3"), words), read }
 }
 
-fn read(output: &Output) -> Result<ProbeResult, ReadError> {
-    succeeded(output, "python3")?;
-    match rows(&output.stdout)?[..] {
-        [["passed", _]] => Ok(ProbeResult::Passed),
-        [["failed" | "starting", reason]] => Ok(ProbeResult::Failed(reason.to_owned())),
-        [["overdue" | "broken", reason]] => Ok(ProbeResult::Overdue(reason.to_owned())),
-        _ => Err(ReadError::Garbled("expected the result of a check".to_owned())),
+fn result_for(
+    answer: &Observed<Vec<ProbeResult>>,
+    (node, command): (&NodeName, &Command),
+    argument: &str,
+) -> Observed<ProbeResult> {
+    let position = command.args.iter().skip(FIXED_ARGUMENTS).position(|it| it == argument);
+    match answer {
+        Observed::Known(all) => match position.and_then(|it| all.get(it)) {
+            Some(result) => Observed::Known(result.clone().into()),
+            None => Observed::Unknown(UnknownReason::Unreadable(node.clone(), format!("no result for {argument}"))),
+        },
+        Observed::Pending(condition) => Observed::Pending(condition.clone()),
+        Observed::Unknown(why) => Observed::Unknown(why.clone()),
     }
+}
+
+/// Each target is the ports of one address, and passes if a program answers on one of them. Returns the result of `own`.
+pub(super) fn connect(
+    cx: &PlanContext<'_>,
+    node: &NodeName,
+    all: &[&[SocketAddr]],
+    own: &[SocketAddr],
+) -> Observed<ProbeResult> {
+    let word = |target: &[SocketAddr]| {
+        let ports = target.iter().map(|it| it.port().to_string());
+        Vec::from_iter(target.first().map(|it| it.ip().to_string()).into_iter().chain(ports)).join(",")
+    };
+    let words: Vec<String> = all.iter().map(|it| word(it)).collect();
+    let query = run_supervisor("connect", words.iter().map(String::as_str).collect());
+    result_for(&cx.query(node, &query), (node, &query.command), &word(own))
+}
+
+fn read(output: &Output) -> Result<Vec<ProbeResult>, ReadError> {
+    succeeded(output, "python3")?;
+    let result = |row: [&str; 2]| match row {
+        ["passed", _] => Ok(ProbeResult::Passed),
+        ["failed" | "starting", reason] => Ok(ProbeResult::Failed(reason.to_owned())),
+        ["overdue" | "broken", reason] => Ok(ProbeResult::Overdue(reason.to_owned())),
+        _ => Err(ReadError::Garbled("expected the result of a check".to_owned())),
+    };
+    rows(&output.stdout)?.into_iter().map(result).collect()
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 
 use crate::desired::{Spec, corosync_conf};
-use crate::features::supervisor;
+use crate::features::{rehearsal, supervisor};
 use crate::model::{
     Allow, Answer, Cause, Command, Facts, Failure, Intent, NodeName, Outcome, Output, Plan, PlannedStep, Risk,
     StepState, SubjectKind, Work,
@@ -170,10 +170,10 @@ impl FakeNode {
         }))
     }
 
-    /// Every node already has the supervisor.
+    /// Every node already has the supervisor and the rehearsal.
     fn file(&self, path: &str) -> Option<&str> {
-        let of_supervisor = supervisor::files::all(Family::Debian).find(|it| it.path == path).map(|it| it.text);
-        self.files.get(path).map(String::as_str).or(of_supervisor)
+        let mut own = supervisor::files::all(Family::Debian).chain(rehearsal::INSTALLATION.files);
+        self.files.get(path).map(String::as_str).or(own.find(|it| it.path == path).map(|it| it.text))
     }
 
     fn unit(&self, name: &str) -> String {

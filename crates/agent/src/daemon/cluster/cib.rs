@@ -20,6 +20,9 @@ pub enum Membership {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct View {
     pub peer: Membership,
+    /// Corosync reaches the peer, whose Pacemaker may not run yet.
+    pub is_peer_connected: bool,
+    pub has_quorum: bool,
     pub peer_report: Option<Report>,
     /// This node's attributes, as Pacemaker has them.
     pub report: Option<String>,
@@ -64,6 +67,8 @@ impl View {
         let mut reports = pairs(own).filter(|it| it.0.starts_with("lockstep-")).flat_map(|it| it.1.parse::<Report>());
         Some(Self {
             peer: peer.map(membership).unwrap_or_default(),
+            is_peer_connected: !matches!(peer.and_then(|it| it.attribute("in_ccm")), None | Some("false" | "0")),
+            has_quorum: document.root_element().attribute("have-quorum") == Some("1"),
             peer_report: value(peer, "lockstep").and_then(|it| it.parse().ok()),
             report: value(own, "lockstep"),
             gate: value(own, "healgate"),

@@ -3,6 +3,7 @@
 pub mod attributes;
 mod changes;
 mod cib;
+mod declaration;
 pub mod fencing;
 mod publisher;
 mod witness;
@@ -13,6 +14,7 @@ use lockstep::{Peer, Report, Run, Step};
 
 use self::changes::Changes;
 use self::cib::{Membership, View};
+pub use self::declaration::Declaration;
 pub use self::publisher::Publisher;
 use self::witness::Witnesses;
 use super::host::Linux;
