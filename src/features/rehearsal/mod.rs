@@ -5,6 +5,7 @@ mod ports;
 mod tests;
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use super::supervisor;
 use crate::model::{Command, Next, NodeName, Output, Program, Query, ReadError, ServiceName};
@@ -18,12 +19,15 @@ use crate::tools::{error_message, node, rows};
 
 const PROGRAM: &str = "/usr/local/lib/bricklayer/rehearse";
 pub(crate) const INSTALLATION: Installation = Installation {
-    purpose: "[rehearse the start](fencing.md#what-status-checks) of each service. The nodes with the supervisor get it.",
+    purpose: "[rehearse the start](fencing.md#the-rehearsal) of each service. The nodes with the supervisor get it.",
     files: &[OwnFile::program(PROGRAM, agent_launcher!("rehearse"))],
     state: &["/var/log/glusterfs/bricklayer-rehearsal.log"],
     ends_with_membership: true,
     ..Installation::NOTHING
 };
+
+/// After a boot, a node mounts each volume once.
+const FIRST_REHEARSAL: Duration = Duration::from_secs(60);
 
 pub(super) struct Rehearsals;
 
@@ -37,7 +41,7 @@ fn report() -> Query<Failures> {
         }
         Ok(Ok(rows(&output.stdout)?.into_iter().map(|[service, reason]| (service.into(), reason.into())).collect()))
     }
-    Query { command: Command::reads(Program::Tool(PROGRAM), ["report"]), read }
+    Query { command: Command::reads(Program::Tool(PROGRAM), ["report"]).within(FIRST_REHEARSAL), read }
 }
 
 /// An adopted cluster, and one of an earlier release, work before `apply` has installed the program.

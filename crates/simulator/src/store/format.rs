@@ -3,7 +3,7 @@
 //! A new field whose default is right for existing clusters needs only `#[serde(default)]`. Any other change needs a
 //! new version, and a migration here.
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::World;
@@ -28,16 +28,26 @@ struct Header {
     format_version: Option<u64>,
 }
 
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Versioned<'a> {
+    format_version: u64,
+    #[serde(flatten)]
+    world: &'a World,
+}
+
 /// The version of a file. It is read first, because the rest of a newer file can have any structure.
 pub(crate) fn version(text: &str) -> serde_json::Result<Option<u64>> {
+    // This saves one pass through a file that this release has written.
+    if text.starts_with(&format!(r#"{{"formatVersion":{VERSION},"#)) {
+        return Ok(Some(VERSION));
+    }
     serde_json::from_str(text).map(|header: Header| header.format_version)
 }
 
 pub(crate) fn text(world: &World) -> serde_json::Result<String> {
     // Unlike the generic `serde_json::to_string`, printing a `Value` is optimised in development builds too.
-    let mut json = serde_json::to_value(world)?;
-    json["formatVersion"] = VERSION.into();
-    Ok(json.to_string())
+    serde_json::to_string(&Versioned { format_version: VERSION, world })
 }
 
 /// Reads a file that has no version.

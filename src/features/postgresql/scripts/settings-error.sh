@@ -1,14 +1,17 @@
+# as_user PROGRAM...: unlike `runuser`, this opens no session, which would take longer than the program and be logged.
+as_user() { setpriv --reuid="$user" --regid="$group" --init-groups -- "$@"; }
+
 # certificate_error USER BIN DATADIR OPTION...: `postgres` reads the files for TLS only when it really starts. Relative
 # paths are not checked if DATADIR is `-`.
 certificate_error() {
   user=$1 bin=$2 data=$3
   shift 3
-  if [ "$(runuser -u "$user" -- "$bin/postgres" -C ssl "$@" 2>/dev/null)" != on ]; then return; fi
+  if [ "$(as_user "$bin/postgres" -C ssl "$@" 2>/dev/null)" != on ]; then return; fi
   for setting in ssl_cert_file ssl_key_file ssl_ca_file; do
-    path=$(runuser -u "$user" -- "$bin/postgres" -C "$setting" "$@" 2>/dev/null)
+    path=$(as_user "$bin/postgres" -C "$setting" "$@" 2>/dev/null)
     case $path in
       '') continue ;;
-      /*) if runuser -u "$user" -- test -r "$path"; then continue; fi ;;
+      /*) if as_user test -r "$path"; then continue; fi ;;
       *) if [ "$data" = - ] || [ -e "$data/$path" ]; then continue; fi ;;
     esac
     printf 'ssl is on, but %s cannot read the %s "%s"\n' "$user" "$setting" "$path"
@@ -22,7 +25,11 @@ certificate_error() {
 settings_error() {
   user=$1 bin=$2 data=$3
   shift 3
-  if ! output=$(runuser -u "$user" -- "$bin/postgres" -C shared_preload_libraries "$@" 2>&1); then
+  if ! group=$(id -g -- "$user" 2>&1); then
+    printf '%s\n' "$group"
+    return
+  fi
+  if ! output=$(as_user "$bin/postgres" -C shared_preload_libraries "$@" 2>&1); then
     reason=$(printf '%s\n' "$output" | sed -n 's/^.* LOG:  //p' | grep -v '^skipping missing configuration file' | head -n 1)
     printf '%s\n' "${reason:-$(printf '%s\n' "$output" | tail -n 1)}"
     return
@@ -37,7 +44,7 @@ settings_error() {
     case $library in /*) file=$library ;; esac
     if [ -e "$file" ] || [ -e "$file.so" ]; then continue; fi
     # With another search path, the library may be elsewhere.
-    search=$(runuser -u "$user" -- "$bin/postgres" -C dynamic_library_path "$@" 2>/dev/null </dev/null)
+    search=$(as_user "$bin/postgres" -C dynamic_library_path "$@" 2>/dev/null </dev/null)
     if [ "$search" = "\$libdir" ]; then printf 'could not access file "%s" of shared_preload_libraries\n' "$library"; fi
     break
   done
