@@ -85,7 +85,9 @@ mod tests {
         ] {
             memory.has_changed = has_changed;
             assert_eq!(memory.take_due(&all, seconds(60), seconds(now)), expected, "at {now}");
-            expected.into_iter().for_each(|it| memory.note_pass(it, seconds(now)));
+            for it in expected {
+                memory.note_pass(it, seconds(now));
+            }
         }
         memory.has_changed = false;
         memory.passed.retain(|it| it.0 != one);

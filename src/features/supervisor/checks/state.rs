@@ -49,7 +49,9 @@ impl<'a> CheckedResource<'a> {
         });
         let running: Vec<_> = running.collect();
         let mut by_node = BTreeMap::<&NodeName, Vec<&str>>::new();
-        running.iter().for_each(|(_, id, node)| by_node.entry(*node).or_default().push(id));
+        for (_, id, node) in &running {
+            by_node.entry(*node).or_default().push(id);
+        }
         let run = |(node, ids): (&'a NodeName, Vec<&str>)| {
             let has = |path, text: &str| {
                 cx.query(node, &node::text_of(path)).known().is_some_and(|it| it.as_deref() == Some(text))
@@ -136,7 +138,7 @@ pub(super) fn connect(
 ) -> Observed<ProbeResult> {
     let word = |target: &[SocketAddr]| {
         let ports = target.iter().map(|it| it.port().to_string());
-        Vec::from_iter(target.first().map(|it| it.ip().to_string()).into_iter().chain(ports)).join(",")
+        target.first().map(|it| it.ip().to_string()).into_iter().chain(ports).collect::<Vec<_>>().join(",")
     };
     let words: Vec<String> = all.iter().map(|it| word(it)).collect();
     let query = run_supervisor("connect", words.iter().map(String::as_str).collect());

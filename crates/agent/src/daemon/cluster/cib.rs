@@ -18,6 +18,7 @@ pub enum Membership {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent facts")]
 pub struct View {
     pub peer: Membership,
     /// Corosync reaches the peer, whose Pacemaker may not run yet.
