@@ -2,10 +2,6 @@
 
 use std::process::ExitCode;
 
-/// A plan makes many small allocations, on which the C library spends a quarter of its time.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
-
 fn main() -> ExitCode {
     bricklayer::cli::main()
 }
