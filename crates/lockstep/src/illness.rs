@@ -27,3 +27,35 @@ impl Decision {
         Self { action, asks: false, gate: false, leaves, ..self }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Current, Peer};
+
+    #[test]
+    fn a_read_only_node_gives_its_service_away_and_leaves_only_if_a_record_is_needed() {
+        let pair = Facts {
+            current: Current::Both,
+            peer_current: Current::Both,
+            peer: Peer::Member,
+            peer_brick: Brick::Up,
+            greeted: true,
+            heard: true,
+            trusted: true,
+            ..Facts::default()
+        };
+        let [read_only, hung] = [SystemDisk::ReadOnly, SystemDisk::Hung].map(|it| Facts { system_disk: it, ..pair });
+        let calm = Decision { gate: true, asks: false, ..Decision::new(&pair, None) };
+        let closed = Decision { gate: false, ..calm };
+        assert_eq!(calm.of_ill_node(&read_only), closed);
+        assert_eq!(calm.of_ill_node(&hung), Decision { leaves: true, ..closed });
+        for decision in [Decision { asks: true, ..calm }, Decision { action: Some(Action::Yield), ..calm }] {
+            assert_eq!(decision.of_ill_node(&read_only), Decision { leaves: true, ..closed });
+            let without_successor = decision.of_ill_node(&Facts { peer_ill: true, ..read_only });
+            assert_eq!(without_successor, Decision { leaves: true, ..decision });
+        }
+        let well = Decision::new(&pair, Some(Action::Yield));
+        assert_eq!((well.action, well.leaves), (Some(Action::Yield), false));
+    }
+}
