@@ -70,9 +70,9 @@ pub(super) fn check(&Takeover { cx, name, from, to, .. }: &Takeover<'_>, gaps: &
     // All services share this query.
     let services = cx.spec.present_services().filter(|(_, it)| cx.spec.eligible_nodes(it).contains(&to));
     let forth = cx.query(from, &blocked(&services.flat_map(|(name, _)| targets(cx, name, to)).collect()));
-    let Some(closed) = forth.known().and_then(|all| own.iter().find(|it| all.contains(it))) else { return };
+    let Some(closed) = gaps.need(&forth).and_then(|all| own.iter().find(|it| all.contains(it))) else { return };
     let back: BTreeSet<_> = targets(cx, name, from).into_iter().filter(|it| it.port() == closed.port()).collect();
-    if !back.is_empty() && cx.query(to, &blocked(&back)).known().is_some_and(BTreeSet::is_empty) {
+    if !back.is_empty() && gaps.need(&cx.query(to, &blocked(&back))).is_some_and(BTreeSet::is_empty) {
         let port = closed.port();
         gaps.on_node.push(format!("{from} cannot reach {closed}, so clients may not either: open {port}/tcp on {to}"));
     }

@@ -22,6 +22,7 @@ pub enum Exercise {
     MountPoint(PathBuf),
     Firewall,
     LoopDevice,
+    Volume(String),
     Mount(String),
 }
 
@@ -35,6 +36,7 @@ impl Exercise {
             Self::MountPoint(path) => storage::require_mount_point(path, storage),
             Self::Firewall => storage::try_firewall(),
             Self::LoopDevice => storage::attach_loop_device(),
+            Self::Volume(volume) => storage::require_volume(volume),
             Self::Mount(volume) => storage::mount_brick(volume),
         }
     }
@@ -124,11 +126,14 @@ fn of_mount(resource: Node<'_, '_>) -> Vec<Exercise> {
     let is_volume = is_image || parameter(resource, "fstype") == Some("glusterfs");
     let volume = parameter(resource, "device").and_then(|it| it.rsplit('/').next()).filter(|_| is_volume);
     let Some(volume) = volume else { return Vec::new() };
+    let is_local = parameter(resource, "device").is_some_and(|it| it.starts_with("localhost:"));
     let in_lockstep = is_own_agent(resource, "lockstep") || parameter(resource, "lockstep") == Some("true");
     [
         in_lockstep.then(|| Exercise::Agent(Path::new(AGENTS).join("heartbeat/Filesystem"))),
         in_lockstep.then_some(Exercise::Firewall),
         mount_point(resource).map(Exercise::MountPoint),
+        // The volume of an adopted service can belong to another pool.
+        (in_lockstep || is_image || is_local).then(|| Exercise::Volume(volume.to_owned())),
         Some(Exercise::Mount(volume.to_owned())),
         is_image.then_some(Exercise::LoopDevice),
     ]
@@ -160,6 +165,7 @@ mod tests {
         let expected = vec![
             Exercise::Agent("/usr/lib/ocf/resource.d/bricklayer/image".into()),
             Exercise::MountPoint("/srv/db".into()),
+            Exercise::Volume("data".into()),
             Exercise::Mount("data".into()),
             Exercise::LoopDevice,
             Exercise::Agent("/usr/lib/ocf/resource.d/heartbeat/pgsql".into()),

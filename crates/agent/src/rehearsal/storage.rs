@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-use brick::volfile::{Graph, Translator};
+use brick::volfile::{self, Graph, Translator};
 use rustix::fs::{Access, OFlags, access};
 use rustix::io::Errno;
 use rustix::mount::{FsOpenFlags, fsopen};
@@ -64,9 +64,16 @@ pub fn attach_loop_device() -> Result<()> {
     Ok(())
 }
 
+/// The mounts take turns, so this is what each rehearsal does for each volume.
+pub fn require_volume(volume: &str) -> Result<()> {
+    if read_graph(volume)?.clients().next().is_none() {
+        fail!("{} lists no brick", volfile::path_of(volume).display());
+    }
+    Ok(())
+}
+
 /// Mounts one brick, if possible of this node. Without the replication above it, the client heals and marks nothing.
 pub fn mount_brick(volume: &str) -> Result<()> {
-    // The volume of an adopted service can belong to another pool.
     let Some(graph) = read_graph(volume).unless(NO_SUCH_PATH)? else { return Ok(()) };
     let Some(brick) = graph.clients().find(|it| is_own(volume, it)).or(graph.clients().next()) else { return Ok(()) };
     // A real client copies its graph to that folder, whatever `TMPDIR` says.
