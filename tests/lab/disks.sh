@@ -59,6 +59,7 @@ disks_create() {
   # Debian's installer creates ext4.
   mkfs.ext4 -q -F -E assume_storage_prezeroed=1 "$dir/vda.img"
   mkfs.xfs -q -f "$dir/vdb.img"
+  if [[ -n $LAB_DISK ]]; then sectors_create "$dir" && sectors_speed "$LAB_DISK" >"$dir/sectors/speed"; fi
 }
 
 # A frozen file system would keep its writers from ending, and would outlast its last mount.
@@ -78,6 +79,7 @@ disks_lose_unsynced() {
     unshare --mount sh -ec "$SHUT_DOWN" sh "$device" "$dir/disk" ||
       say "$device of ${dir##*/} could not be shut down, and may keep unsynced data"
   done
+  sectors_lose_cache "$dir"
 }
 
 # lab root NODE stalls|works: a command in the node could not undo this, because it would hang too.

@@ -31,7 +31,7 @@ loops_release() {
 }
 
 # A device that detaches itself may belong to somebody else by now.
-loop_has_image() { grep -qsF /.bricklayer-image/ "/sys/block/loop$1/loop/backing_file"; }
+loop_has_image() { grep -qsF bricklayer-image "/sys/block/loop$1/loop/backing_file"; }
 
 # A free device would keep its settings, and the next disk of a node would ignore flushes.
 loop_remove() {

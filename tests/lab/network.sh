@@ -154,6 +154,19 @@ node_link() {
   done
 }
 
+# lab rate NODE MBIT_PER_S|off: limits each cable of a node in both directions.
+lab_rate() {
+  local network queue=(root tbf rate "${2-}mbit" burst 256kb latency 50ms)
+  need_made "${1-}"
+  need_container "$1" rate
+  [[ ${2-} =~ ^([1-9][0-9]*|off)$ ]] || die "usage: lab rate NODE MBIT_PER_S|off"
+  [[ $2 != off ]] || queue=(root pfifo)
+  for network in "${NETWORKS[@]}"; do
+    tc -n "$(node_ns "$1")" qdisc replace dev "$network" "${queue[@]}"
+    tc -n "$(admin_ns)" qdisc replace dev "$(port_of "$1" "$network")" "${queue[@]}"
+  done
+}
+
 link_is_up() { [[ $(ip -n "$(admin_ns)" -o link show "$(port_of "$1" "$2")" 2>/dev/null) == *[\<,]UP[,\>]* ]]; }
 
 links_up() {

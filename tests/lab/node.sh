@@ -6,7 +6,7 @@
 #   lower prepared            the path of its system, and whether its creation is complete
 #   journal                   its systemd journal, which a power cut leaves complete
 #   loops                     the files of its loop devices
-#   sectors                   its bad sectors, if it can have any
+#   sectors                   the speed and the bad sectors of vdb, if it can have any
 #   addresses                 the commands for `ip` that set its addresses when it boots
 #   pid console.log           the PID of its keeper, and its console output
 

@@ -7,7 +7,7 @@ readonly NODES=(node01 node02) VOLFILE=/var/lib/glusterd/vols/data/trusted-data.
 gluster() { command gluster --mode=script "$@" >/dev/null; }
 await() { until "$@"; do sleep 0.02; done; }
 
-# start plain|faulty: only faulty disks can get bad sectors, which makes them slower.
+# start plain|faulty: only faulty disks can get bad sectors and lose their own cache, which makes them slower.
 start() {
   local folder node
   # The device of an image has the same name in all tests.
@@ -53,7 +53,7 @@ make_disk() {
   truncate -s 2G "$disk"
   mkfs.xfs -q -l size=64m "$disk"
   if [[ $2 == faulty ]]; then
-    /usr/bin/python3 -B "$SOURCES/tests/lab/sectors.py" serve "/run/$1" "$disk" &>/dev/null &
+    "$LAB_DISK_PROGRAM" "/run/$1" "$disk" &>/dev/null &
     await grep -qF " $disk fuse" /proc/mounts
   fi
   mount -o loop,dirsync "$disk" "/srv/$1"
@@ -78,6 +78,7 @@ is_started() { gluster volume start data force && kill -s 0 "$(brick_pid "$1")" 
 # cut NODE: its disk loses all that was not synced.
 cut() {
   xfs_io -x -c shutdown "/srv/$1"
+  if [[ -e /run/$1/pid ]]; then setfattr -n user.cut -v 0 "/run/$1/disk"; fi
   stop_brick "$1"
   start_brick "$1"
 }
@@ -95,8 +96,8 @@ replace_disk() {
   start_brick "$1"
 }
 
-# spoil NODE KIND FILE OFFSET: gives a file of a brick a bad sector. sectors.py lists the kinds.
-spoil() { /usr/bin/python3 -B "$SOURCES/tests/lab/sectors.py" add "/run/$1" "$2" "/srv/$1/brick/$3" "$4"; }
+# spoil NODE KIND FILE OFFSET: gives a file of a brick a bad sector. crates/lab-disk lists the kinds.
+spoil() { /usr/bin/python3 -B "$SOURCES/tests/lab/sectors.py" "/run/$1" "$2" "/srv/$1/brick/$3" "$4"; }
 
 # alone [NODE]: new clients reach only the brick of this node, by default node01, and write without the other one.
 alone() {

@@ -2,6 +2,7 @@
 
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
+use std::sync::LazyLock;
 use std::time::Instant;
 
 const SOURCES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
@@ -9,6 +10,11 @@ const PRELUDE: &str = "set -eo pipefail; for file in host workers; do \
                        . \"$SOURCES/crates/agent/tests/bricks/harness/$file.sh\"; done";
 /// In seconds. It only ends a hang.
 const TIMEOUT: &str = "240";
+
+static DISK_PROGRAM: LazyLock<String> = LazyLock::new(|| {
+    let output = Command::new(format!("{SOURCES}/tests/lab/disk-program")).stderr(Stdio::inherit()).output().unwrap();
+    String::from_utf8(output.stdout).unwrap().trim_end().to_owned()
+});
 
 /// A volume with two bricks. Where one of them is stale, it is that of node02.
 pub struct Pair {
@@ -32,7 +38,7 @@ impl Pair {
         let mut pair = Self { host: unshare.spawn().expect("util-linux is installed") };
         let answer = BufReader::new(pair.host.stdout.take().unwrap()).lines().next();
         assert!(answer.is_some(), "these tests need root");
-        pair.sh(&format!("start {kind}"));
+        pair.sh(&format!("LAB_DISK_PROGRAM='{}' start {kind}", *DISK_PROGRAM));
         pair
     }
 
