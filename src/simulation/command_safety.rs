@@ -55,6 +55,7 @@ const SAFE_PROGRAMS: &[&str] = &[
     // It refuses to change the side that has the files of the service.
     "/usr/local/lib/bricklayer/image",
     "sync-shards",
+    "unsync-shards",
     "convert-database",
     "drop-nfs-option",
     "set-role-password",

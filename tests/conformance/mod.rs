@@ -189,6 +189,7 @@ const SCRIPTS_WITHOUT_STEPS: &[&str] = &[
     // They need an image. The lab's tests of images run them.
     "query-image",
     "sync-shards",
+    "unsync-shards",
     // They need a program with its packages. The lab's tests of programs run them.
     "query-accounts",
     "make-account",

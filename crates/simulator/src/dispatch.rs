@@ -113,6 +113,7 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         rehearsal::PROGRAM if world.nodes[node].files.contains_key(name) => rehearsal::run,
         "query-image" => image::scripts::query,
         "sync-shards" if has("e2fsprogs") => image::scripts::sync_shards,
+        "unsync-shards" if has("e2fsprogs") => image::scripts::unsync_shards,
         "query-expiry" => backups::query_expiry,
         "query-directory" => backups::query_directory,
         "query-verify" => verify::query,

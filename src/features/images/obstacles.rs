@@ -72,6 +72,7 @@ pub(super) fn find(image: &ImageMount<'_>) -> Option<Blocked> {
         .or_else(|| broken_rule(image))
         .or_else(|| sharded(image))
         .or_else(|| smaller(image))
+        .or_else(|| growth_without_server(image))
         .or_else(|| image.missing_report().is_none().then(|| needs_all_reports(image))?)
 }
 
@@ -121,6 +122,14 @@ fn smaller(image: &ImageMount<'_>) -> Option<Blocked> {
         key => format!("write `{key}: {size}`"),
     };
     Some(refusal(format!("it has {size}, and cannot shrink to {desired}"), hint)).filter(|_| desired < size)
+}
+
+fn growth_without_server(image: &ImageMount<'_>) -> Option<Blocked> {
+    (image.needs_growth() && image.lacks_server()?).then(|| {
+        let (service, restart) = (image.service, image.cx.suggest(Next::Restart(image.service)));
+        let hint = format!("apply the spec with the old `{}` first, and run {restart}", image.size_key());
+        refusal(format!("it cannot grow until service {service} has restarted with this release"), hint)
+    })
 }
 
 fn wrong_side(image: &ImageMount<'_>) -> Option<Blocked> {

@@ -9,7 +9,7 @@ use crate::tools::node::runtime::Runtime;
 
 pub(super) fn chapters(spec: &Spec) -> Vec<Chapter> {
     let mounts = spec.mounts.values().filter(|mount| mount.image.is_some());
-    mounts.flat_map(|mount| [rescue(spec, mount), repair(mount), new_node(spec, mount)]).collect()
+    mounts.flat_map(|mount| [rescue(spec, mount), repair(mount), new_node(mount)]).collect()
 }
 
 /// The commands on each brick with data, without repetitions.
@@ -54,12 +54,10 @@ fn repair(mount: &Mount) -> Chapter {
     }
 }
 
-fn new_node(spec: &Spec, mount: &Mount) -> Chapter {
+fn new_node(mount: &Mount) -> Chapter {
     let (folder, agent) = (Runtime::Agent.folder(), program::AGENT_FILE);
-    let says = format!(
-        "Install xfsprogs and e2fsprogs, and copy {IMAGE_PROGRAM}, {folder} and {agent} from a node with the same processor. \
-         Before the empty brick joins the volume, make it sync each write. Otherwise, a power cut can undo writes to the image."
-    );
-    let steps = vec![step(says, "the new node", on_bricks(spec, mount, |brick| format!("chattr +S {brick}")))];
+    let says =
+        format!("Copy {IMAGE_PROGRAM}, {folder} and {agent} from a node with the same processor, and install XFS.");
+    let steps = vec![step(says, "the new node", ["apt-get install xfsprogs".to_owned()])];
     Chapter { title: format!("Prepare a new node for the image on volume {}", mount.volume), steps }
 }

@@ -120,6 +120,12 @@ impl<'a> ImageMount<'a> {
         damaged.filter(|(node, _)| !is_stale(*node)).map(message).collect()
     }
 
+    /// Whether release 0.3 has mounted it. `None` if that may be so on a node that has not reported.
+    pub(super) fn lacks_server(&self) -> Option<bool> {
+        let is_found = self.known().any(|(_, report)| report.lacks_server);
+        (is_found || self.known().count() == self.reports.len()).then_some(is_found)
+    }
+
     pub(super) fn has_plain_files(&self) -> bool {
         self.known().any(|(_, report)| report.has_files)
     }

@@ -1,6 +1,6 @@
 //! The size and the free space of each image in `status`, and what needs attention.
 
-use super::program::SyncedFiles;
+use super::program::SyncedShards;
 use super::state::ImageMount;
 use crate::desired::resources::mount::IMAGE_PROGRAM;
 use crate::desired::sections::images::ImageSize;
@@ -34,11 +34,11 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
             shown.image = Some(ImageStatus { path: image.mount.path.clone(), size: header.size, free: image.free() });
         }
         degraded.extend(header.needs_check.then(|| unchecked(&image)));
-        let is_unsynced = |node: &_| image.report(node).is_some_and(|it| it.synced == SyncedFiles::None);
-        degraded.extend(image.data_bricks().filter(|brick| is_unsynced(&brick.node)).map(|brick| {
-            let apply = cx.suggest(Next::Apply);
-            format!("a power cut can undo writes to the image on brick {}:{}: run {apply}", brick.node, brick.path)
-        }));
+        if image.lacks_server() == Some(true) {
+            degraded.extend(unsynced_bricks(&image));
+            let (restart, apply) = (cx.suggest(Next::Restart(image.service)), cx.suggest(Next::Apply));
+            status.notices.push(format!("the image on volume {volume} gets faster with {restart}, and then {apply}"));
+        }
         let Some(free) = image.free() else { continue };
         let message = |state| {
             let (free, size, name) = (human_size(free), ImageSize::of_bytes(header.size), image.name);
@@ -55,6 +55,15 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
             status.notices.push(message("nearly full"));
         }
     }
+}
+
+fn unsynced_bricks(image: &ImageMount<'_>) -> Vec<String> {
+    let apply = image.cx.suggest(Next::Apply);
+    let bricks =
+        image.data_bricks().filter(|it| image.report(&it.node).is_some_and(|it| it.synced != SyncedShards::All));
+    bricks
+        .map(|it| format!("a power cut can undo writes to the image on brick {}:{}: run {apply}", it.node, it.path))
+        .collect()
 }
 
 /// A start checks the file system, unless that takes too long.

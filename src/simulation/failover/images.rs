@@ -74,14 +74,43 @@ fn a_terabyte_begins_small_and_grows_after_the_start_of_its_service() {
     assert_eq!(cluster.status().volumes[0].image.as_ref().map(|image| image.size), Some(1 << 40));
 }
 
-#[test]
-fn a_brick_that_does_not_sync_and_a_missing_agent_are_reported_and_repaired() {
+fn syncs_shards(cluster: &Cluster, name: &str) -> bool {
+    cluster.change_node(name, |node| node.directory("/bricks/data/brick").unwrap().syncs_shards)
+}
+
+/// As release 0.3 has left it.
+fn without_server() -> Cluster {
     let cluster = Cluster::deployed(&with_image());
-    cluster.change_node("node02", |node| {
-        node.directory_mut("/bricks/data/brick").unwrap().syncs_shards = false;
-        node.files.remove("/usr/lib/ocf/resource.d/bricklayer/image");
+    cluster.change_nodes(|node| {
+        node.files.remove("/run/bricklayer/image-data/server");
+        node.directory_mut("/bricks/data/brick").unwrap().syncs_shards = true;
     });
-    assert_shows(&cluster.status_text(), &["degraded", "a power cut can undo writes", "cannot fail over to node02"]);
+    cluster
+}
+
+#[test]
+fn the_bricks_sync_each_write_until_the_service_has_restarted_with_a_server() {
+    let mut cluster = without_server();
+    assert_shows(&cluster.status_text(), &["healthy", "gets faster with", "service restart db"]);
+    cluster.change_node("node02", |node| node.directory_mut("/bricks/data/brick").unwrap().syncs_shards = false);
+    assert_shows(&cluster.status_text(), &["degraded", "a power cut can undo writes"]);
+    cluster.converge();
+    assert!(syncs_shards(&cluster, "node01") && syncs_shards(&cluster, "node02"));
+    cluster.set_spec(&replaced(&with_image(), "{size: 1GiB}", "{size: 2GiB}"));
+    cluster.assert_refused(&["cannot grow until service db has restarted"]);
+
+    cluster.set_spec(&with_image());
+    assert_eq!(cluster.request(Request::Restart(node("db"))).verdict, Verdict::UpToDate);
+    cluster.converge();
+    assert!(!syncs_shards(&cluster, "node01") && !syncs_shards(&cluster, "node02"));
+    assert_eq!(cluster.status().health, Health::Healthy);
+}
+
+#[test]
+fn a_missing_resource_agent_is_reported_and_repaired() {
+    let cluster = Cluster::deployed(&with_image());
+    cluster.change_node("node02", |node| node.files.remove("/usr/lib/ocf/resource.d/bricklayer/image"));
+    assert_shows(&cluster.status_text(), &["degraded", "cannot fail over to node02"]);
     cluster.converge();
     assert_eq!(cluster.status().health, Health::Healthy);
 }
@@ -128,15 +157,15 @@ fn a_mount_needs_an_image_where_glusterfs_would_heal_the_names() {
 }
 
 #[test]
-fn a_replaced_node_gets_the_image() {
-    let cluster = Cluster::deployed(&with_image());
-    cluster.sim.world().reinstall(&node("node02"));
-    cluster.sim.world().give_storage(&node("node02"), "/dev/vdb", "/bricks/data");
-    cluster.pass(60);
-    let report = cluster.request(Request::Replace(node("node02")));
-    assert_eq!(report.verdict, Verdict::UpToDate, "{}", report_text(&report));
-    assert_eq!(on_brick(&cluster, "node02"), in_image());
-    assert!(cluster.change_node("node02", |node| node.directory("/bricks/data/brick").unwrap().syncs_shards));
+fn a_replaced_node_gets_the_image_and_syncs_each_write_only_for_a_service_without_a_server() {
+    for (cluster, is_synced) in [(Cluster::deployed(&with_image()), false), (without_server(), true)] {
+        cluster.sim.world().reinstall(&node("node02"));
+        cluster.sim.world().give_storage(&node("node02"), "/dev/vdb", "/bricks/data");
+        cluster.pass(60);
+        let report = cluster.request(Request::Replace(node("node02")));
+        assert_eq!(report.verdict, Verdict::UpToDate, "{}", report_text(&report));
+        assert_eq!((on_brick(&cluster, "node02"), syncs_shards(&cluster, "node02")), (in_image(), is_synced));
+    }
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Checks the file system after an I/O error. A repair can discard files, so that is left to a person.
 
 use std::fs::{self, File};
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -9,7 +10,7 @@ use rustix::io::Errno;
 
 use super::filesystem::mount_files;
 use super::places::Places;
-use super::{PROGRAM, header, loop_device};
+use super::{PROGRAM, client, header, loop_device};
 use crate::error::{Outcome, Result, fail};
 use crate::system::commands::{Run, command, wait_within};
 use crate::system::files;
@@ -37,7 +38,8 @@ impl LastCheck {
     }
 
     fn write(self, places: &Places) -> Result<()> {
-        fs::write(Self::path(places), self.to_string()).at(Self::path(places))
+        let mut file = File::create(Self::path(places)).at(Self::path(places))?;
+        write!(file, "{self}").and_then(|()| client::sync(&file)).at(Self::path(places))
     }
 }
 

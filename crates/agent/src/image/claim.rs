@@ -120,9 +120,9 @@ fn has_quorum() -> bool {
     command!("crm_node", "--quorum").run().is_ok_and(|it| it.trim() == "1")
 }
 
-/// Returns a descriptor for the loop device, which keeps the lock for as long as it is attached.
+/// The lock ends with the result.
 pub fn lock_disk(places: &Places, limit: Duration) -> Result<File> {
-    let (disk, began) = (files::open(places.disk(), OFlags::RDWR | OFlags::DIRECT)?, Instant::now());
+    let (disk, began) = (files::open(places.disk(), OFlags::RDWR)?, Instant::now());
     let try_lock = || retry_on_intr(|| flock(&disk, FlockOperation::NonBlockingLockExclusive));
     while try_lock().at(places.disk()).unless(&[Errno::WOULDBLOCK])?.is_none() {
         if began.elapsed() >= limit {

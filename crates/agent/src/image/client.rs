@@ -1,28 +1,30 @@
 //! Starts, queries and stops the GlusterFS client of an image.
 
 use std::fs::{self, File};
+use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use brick::Brick;
 use brick::volfile::{CLIENT, Translator};
-use brick::{Brick, Name, ROOT};
-use rustix::fs::OFlags;
+use rustix::fs::{FallocateFlags, fallocate};
 use rustix::io::Errno;
 use rustix::process::Signal;
 use uuid::Uuid;
 
 use super::places::Places;
-use super::{graph, loop_device, record};
-use crate::error::{NO_SUCH_PATH, Outcome, Result, fail};
-use crate::layout::{DIRTY_INDEX, DISK, brick_paths, ids_in, read_graph};
+use super::{graph, record};
+use crate::error::{Outcome, Result, fail};
+use crate::layout::{Image, SHARDS, read_graph};
 use crate::system::commands::{Run, command};
 use crate::system::processes::Process;
 use crate::system::time::{seconds, within};
 use crate::system::{files, mounts};
 
-/// With the default of 64 requests, a large write keeps only one shard busy. [`clear_marks`] opens shards by their ids.
-pub const OPTIONS: [&str; 2] = ["background-qlen=512", "aux-gfid-mount"];
+/// With the default of 64 requests, large writes would keep a commit waiting. Without the second option, the kernel asks
+/// the client for attributes before each read and write.
+pub const OPTIONS: [&str; 2] = ["background-qlen=512", "direct-io-mode=enable"];
 const ACTIVE_GRAPH: &str = ".meta/graphs/active";
 
 /// The settings of the client for one brick.
@@ -34,6 +36,7 @@ pub struct BrickClient {
 /// For a client that the lockstep daemon does not control. It has the password of the bricks.
 pub fn write_graph(places: &Places) -> Result<PathBuf> {
     let (path, mut graph) = (places.run.join("client.vol"), graph::graph_of(&read_graph(&places.volume)?)?);
+    graph::refuse_returning_bricks(&mut graph);
     if let Some(host) = record::host_to_leave_out(&places.volume, &graph)? {
         graph::leave_out(&mut graph, &host);
     }
@@ -41,9 +44,11 @@ pub fn write_graph(places: &Places) -> Result<PathBuf> {
     Ok(path)
 }
 
-pub fn require_shards(places: &Places) -> Result<()> {
-    if files::status(&places.sharded().join(ACTIVE_GRAPH).join(graph::TOP))?.is_none() {
-        fail!("the client of volume {} lacks the translator for shards: run `bricklayer apply`", places.volume);
+/// During an upgrade, the lockstep daemon of an earlier release can have served another graph.
+pub fn require_own_graph(places: &Places) -> Result<()> {
+    let option = format!("{ACTIVE_GRAPH}/{}-replicate-0/options/{}", places.volume, graph::MARK_DELAY.0);
+    if files::read_text(places.sharded().join(option)).trim() != graph::MARK_DELAY.1 {
+        fail!("the client of volume {} has the settings of an earlier release: run `bricklayer apply`", places.volume);
     }
     Ok(())
 }
@@ -69,38 +74,27 @@ pub fn connected_bricks(places: &Places) -> Result<Vec<Brick>> {
     Ok(brick_clients(places)?.into_iter().filter(|it| it.is_connected).map(|it| Brick::new(it.settings)).collect())
 }
 
-pub fn image_id(brick: &Brick) -> Result<Uuid> {
-    DISK.split('/').try_fold(ROOT, |folder, name| Ok(brick.get(&Name::new(folder, name))?.id))
+/// The names of the shards begin with it.
+pub fn image_id(places: &Places) -> Result<Uuid> {
+    let id = files::attribute(&places.disk(), "glusterfs.gfid")?.and_then(|it| Uuid::from_slice(&it).ok());
+    id.ok_or(Errno::NOENT).at(places.disk())
 }
 
-/// Makes the header and the size durable. An `fsync` would also visit each shard that was written since the last.
-pub fn sync_first_shard(places: &Places, disk: &File) -> Result<()> {
-    let sync_on_bricks = || -> Result<()> {
-        for brick in connected_bricks(places)? {
-            brick.sync(image_id(&brick)?)?;
-        }
-        Ok(())
-    };
-    if loop_device::writes_through(places)? && sync_on_bricks().is_ok() {
-        return Ok(());
-    }
-    disk.sync_all().at(places.disk())
+pub fn shard_path(places: &Places, image: Uuid, number: u64) -> PathBuf {
+    places.sharded().join(SHARDS).join(Image { id: image, size: 0 }.shard(number))
 }
 
-/// Saves the second of [`await_clean_marks`]: a sync takes the delay over, and closing its descriptor ends that.
-pub fn clear_marks(places: &Places) -> Result<()> {
-    for brick in brick_paths(&read_graph(&places.volume)?) {
-        // The bricks of other nodes do not exist here.
-        for id in ids_in(brick.join(DIRTY_INDEX)).unless(NO_SUCH_PATH)?.into_iter().flatten() {
-            if let Ok(file) = files::open(places.sharded().join(format!(".gfid/{}", id?)), OFlags::RDONLY) {
-                _ = file.sync_data();
-            }
-        }
-    }
-    Ok(())
+/// Makes the client clear the dirty mark of a synced file now, and release its lock. Any request for the data does that,
+/// except a write or a sync. Closing the file is not enough, because it can overtake the end of the last one.
+pub fn end_changes(file: &File) {
+    _ = fallocate(file, FallocateFlags::KEEP_SIZE, 0, 1);
 }
 
-/// A client clears the dirty mark of a file a second after the last write, but not when it exits.
+pub fn sync(file: &File) -> io::Result<()> {
+    file.sync_all().map(|()| end_changes(file))
+}
+
+/// A client clears dirty marks in the background, but not when it exits.
 pub fn await_clean_marks(mount: &Path) {
     let is_replicating =
         |frames: &str| frames.split("-replicate-").skip(1).any(|it| it.starts_with(|it: char| it.is_ascii_digit()));
@@ -125,7 +119,7 @@ pub fn unmount_volume(mount: &Path) -> Result<()> {
     }
     await_clean_marks(mount);
     command!("umount", "--lazy", "--no-canonicalize", mount).run()?;
-    // Without its client, a file system that the kernel still has can no longer write.
+    // A client would otherwise run for as long as anything has a file open.
     clients_of(mount).try_for_each(|client| client.signal(Signal::KILL).unless(&[Errno::SRCH]).map(drop))
 }
 

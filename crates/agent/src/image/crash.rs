@@ -1,24 +1,26 @@
 //! Makes an image safe to use after a crash or an I/O error.
 
 use std::collections::BTreeSet;
-use std::fs::File;
 use std::os::unix::fs::FileExt;
 
 use brick::{Brick, GONE, ROOT};
-use rustix::io::Errno;
+use rustix::fs::OFlags;
 use uuid::Uuid;
 
 use super::claim::query_all_nodes;
-use super::client::{brick_clients, connected_bricks};
+use super::client::{self, brick_clients, connected_bricks, image_id, shard_path};
 use super::places::Places;
-use crate::error::{Outcome, Result, fail};
+use crate::error::{NO_SUCH_PATH, Outcome, Result, fail};
 use crate::layout::header::Claim;
 use crate::layout::{SHARD_BYTES, SHARDS};
 use crate::system::commands::{Run, command};
+use crate::system::crew::Crew;
 use crate::system::files::{self, Pages};
 
 /// The size of an image is a multiple of this.
 const SETTLED_BYTES: u64 = 1 << 20;
+/// Their syncs share the waits for the disks.
+const THREADS: usize = 8;
 
 /// The number and the id of each.
 fn dirty_shards(brick: &Brick) -> Result<Vec<(u64, Uuid)>> {
@@ -67,7 +69,7 @@ fn written_pieces(bricks: &[Brick], shard: Uuid) -> Result<Vec<u64>> {
 ///
 /// Its last writes can be on only some bricks. A later heal may choose either version, also after the file system has
 /// replayed its log from the other one. One of two replicas needs nothing, because lockstep copies only from it.
-pub fn settle_replicas(places: &Places, disk: &File) -> Result<()> {
+pub fn settle_replicas(places: &Places) -> Result<()> {
     let connected = connected_bricks(places)?;
     if (brick_clients(places)?.len(), connected.len()) == (2, 1) {
         return Ok(());
@@ -76,18 +78,22 @@ pub fn settle_replicas(places: &Places, disk: &File) -> Result<()> {
     for brick in &connected {
         shards.extend(dirty_shards(brick)?);
     }
-    // Direct I/O needs aligned memory.
-    let mut pages = Pages::new(files::length(SETTLED_BYTES));
-    let data = pages.bytes();
-    for (number, shard) in shards {
-        for offset in written_pieces(&connected, shard)?.into_iter().map(|it| number * SHARD_BYTES + it) {
-            // A growth that was interrupted can leave shards beyond the end.
-            if disk.read_at(data, offset)? == data.len() && disk.write_at(data, offset)? != data.len() {
-                return Err(Errno::IO.into());
-            }
+    let image = image_id(places)?;
+    let pieces = shards.into_iter().map(|(number, shard)| Ok((number, written_pieces(&connected, shard)?)));
+    let rewrite = |(): &(), (number, offsets): &(u64, Vec<u64>)| {
+        let path = shard_path(places, image, *number);
+        // A growth that was interrupted can leave a shard on only some bricks, and without data.
+        let Some(shard) = files::open(&path, OFlags::RDWR | OFlags::DIRECT).unless(NO_SUCH_PATH)? else {
+            return Ok(());
+        };
+        let mut pages = Pages::new(files::length(SETTLED_BYTES));
+        for offset in offsets {
+            let length = shard.read_at(pages.bytes(), *offset).at(&path)?;
+            shard.write_all_at(&pages.bytes()[..length], *offset).at(&path)?;
         }
-    }
-    Ok(disk.sync_all()?)
+        client::sync(&shard).at(path)
+    };
+    Crew::of(THREADS, || ()).run(pieces, rewrite, |_, outcome| outcome)
 }
 
 fn failure_attribute(places: &Places) -> [String; 2] {

@@ -5,25 +5,28 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use brick::{Brick, Name};
+use brick::{Brick, Name, ROOT};
 use rustix::fs::OFlags;
+use uuid::Uuid;
 
 use super::claim::lock_disk;
-use super::client::{brick_clients, image_id, sync_first_shard};
-use super::filesystem::release_image;
+use super::client::{brick_clients, image_id, shard_path};
+use super::filesystem::end_claim;
 use super::jobs::{report, report_share};
 use super::places::Places;
+use super::server::Server;
 use super::session::{with_device, with_files, with_sharded_volume};
 use super::{header, loop_device};
 use crate::error::{Outcome, Result, fail};
 use crate::layout::header::{Header, ImageState};
 use crate::layout::{FOLDER, Image, SHARD_BYTES, SHARDS, SHARDS_ID, blanks};
 use crate::system::commands::{Run, command};
+use crate::system::crew::Crew;
 use crate::system::files;
 use crate::system::time::seconds;
 
-/// The service's writes wait while a piece is allocated.
-const PIECE_BYTES: u64 = 4 * SHARD_BYTES;
+/// Each new shard waits for the disks several times.
+const THREADS: usize = 4;
 /// XFS needs two groups of at least this size.
 const LEAST_GROUP_BYTES: u64 = 16 << 20;
 /// These are at the root of a volume, but belong to GlusterFS or to the image.
@@ -39,28 +42,45 @@ pub fn user_files(root: &Path) -> Result<Vec<OsString>> {
     names.filter(|name: &Result<OsString>| !name.as_ref().is_ok_and(|it| is_internal(it))).collect()
 }
 
-/// Whether `reserve` has ended on this brick.
-fn has_reserved(brick: &Brick, size: u64) -> Result<bool> {
-    let last = Name::new(SHARDS_ID, Image { id: image_id(brick)?, size }.shard(size / SHARD_BYTES));
-    Ok(brick.find_id(SHARDS_ID)?.is_some() && brick.find(&last)?.is_some_and(|it| it.size == SHARD_BYTES))
+/// Whether the last shard exists on this brick. It comes last, also in `reserve`.
+fn has_reserved(brick: &Brick, image: Image) -> Result<bool> {
+    let last = Name::new(SHARDS_ID, image.shard(image.size / SHARD_BYTES));
+    Ok(brick.find(&last)?.is_some_and(|it| it.size == SHARD_BYTES))
+}
+
+/// A client could not give the folder of the shards its fixed id.
+fn add_folder(places: &Places) -> Result<()> {
+    for client in brick_clients(places)? {
+        let brick = Brick::new(client.settings);
+        if brick.find_id(SHARDS_ID)?.is_none() {
+            brick.make_directory(&Name::new(ROOT, SHARDS), SHARDS_ID)?;
+        }
+    }
+    Ok(())
 }
 
 /// Reserves the space on the bricks, so that no write of the service can find them full.
 fn allocate(places: &Places, start: u64, end: u64) -> Result<()> {
-    let mut is_reserved = true;
+    let (id, mut is_reserved) = (image_id(places)?, true);
     for client in brick_clients(places)? {
-        is_reserved = is_reserved && has_reserved(&Brick::new(client.settings), end)?;
+        is_reserved = is_reserved && has_reserved(&Brick::new(client.settings), Image { id, size: end })?;
     }
-    let disk = files::open(places.disk(), OFlags::WRONLY)?;
     if !is_reserved {
-        for offset in (start..end).step_by(files::length(PIECE_BYTES)) {
-            report_share(&places.volume, "allocating", offset - start, end - start)?;
-            blanks::reserve(&disk, SHARD_BYTES + offset, PIECE_BYTES.min(end - offset))?;
-        }
-    } else if disk.metadata()?.len() < SHARD_BYTES + end {
-        disk.set_len(SHARD_BYTES + end)?;
+        add_shards(places, id, start, end)?;
     }
-    sync_first_shard(places, &disk)
+    header::raise_allocated(places, end)
+}
+
+fn add_shards(places: &Places, id: Uuid, start: u64, end: u64) -> Result<()> {
+    let add = |(): &(), number: &u64| {
+        let path = shard_path(places, id, *number);
+        blanks::reserve(&files::open(&path, OFlags::WRONLY | OFlags::CREATE)?, 0, SHARD_BYTES).at(path)
+    };
+    let last = end / SHARD_BYTES;
+    Crew::of(THREADS, || ()).run((start / SHARD_BYTES + 1..last).map(Ok), add, |number, outcome| {
+        outcome.and_then(|()| report_share(&places.volume, "allocating", number * SHARD_BYTES - start, end - start))
+    })?;
+    add(&(), &last)
 }
 
 /// Formats only an image whose header says that it is new. Any earlier attempt may have been interrupted.
@@ -80,13 +100,14 @@ pub fn create(volume: &str, size: u64, state: ImageState) -> Result<()> {
         if !is_new()? {
             return Ok(());
         }
+        add_folder(&places)?;
         allocate(&places, 0, size)?;
         drop(lock);
         with_device(&places, || {
             if is_new()? {
                 make_file_system(&places, size, state)?;
             }
-            release_image(&places, false)
+            end_claim(&places, false)
         })
     })
 }
@@ -114,8 +135,13 @@ pub fn adjust(volume: &str, size: u64, outline: &[&str]) -> Result<()> {
     with_files(volume, |places, root| {
         let old_size = header::read(places)?.size;
         if old_size < size {
+            if loop_device::lacks_server(places)? {
+                fail!(Refused: "an earlier release has mounted the image on volume {volume}: restart its service first");
+            }
             allocate(places, old_size, size)?;
-            loop_device::follow_size(places)?;
+            let allocated = header::allocated(places)?;
+            Server::grow(places, allocated)?;
+            loop_device::await_size(places, allocated)?;
             command!("xfs_growfs", "-d", root).run()?;
             files::sync_file_system(root)?;
         }

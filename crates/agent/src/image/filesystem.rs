@@ -1,7 +1,4 @@
 //! Mounts and unmounts the file system in an image, on a volume that is mounted already.
-//!
-//! It is XFS, because that, once mounted, sends the device nothing but reads, writes and flushes. ext4 also has it zero
-//! ranges, which GlusterFS neither syncs nor keeps allocated. XFS also has no fixed number of files.
 
 use std::fs::{self, File};
 use std::path::Path;
@@ -11,12 +8,13 @@ use std::time::{Duration, Instant};
 use rustix::process::Signal;
 
 use super::claim::{self, Holder};
-use super::client::require_shards;
+use super::client::require_own_graph;
 use super::crash::{has_announced_failure, settle_replicas};
 use super::header;
 use super::loop_device::{self, is_attached};
 use super::moves::Direction;
 use super::places::Places;
+use super::server::{Guard, Server};
 use crate::error::{Error, Kind, Outcome, Result, fail};
 use crate::layout::header::Claim;
 use crate::system::commands::{Run, command};
@@ -33,13 +31,13 @@ fn lock_limit(holder: Holder<'_>) -> Duration {
 }
 
 /// Attaches the image, and returns a descriptor of the device.
-pub fn take_image(places: &Places, holder: Holder<'_>) -> Result<File> {
+pub fn take_image(places: &Places, holder: Holder<'_>, guard: Guard) -> Result<File> {
     let (volume, is_job) = (&places.volume, matches!(holder, Holder::Job(_)));
-    require_shards(places)?;
+    require_own_graph(places)?;
     if is_job && is_attached(&Places::of_service(volume))? {
         fail!(Busy: "the image on volume {volume} is mounted on this node");
     }
-    let disk = claim::lock_disk(places, lock_limit(holder))?;
+    let lock = claim::lock_disk(places, lock_limit(holder))?;
     // A job has lost its lock if all bricks have restarted.
     if !is_job && is_attached(&Places::of_job(volume))? {
         fail!(Busy: "a job on this node has the image on volume {volume}");
@@ -48,21 +46,22 @@ pub fn take_image(places: &Places, holder: Holder<'_>) -> Result<File> {
     while claim::is_job_running(places, header::read(places)?.claim.as_ref())? && began.elapsed() < lock_limit(holder) {
         sleep(seconds(1));
     }
-    let (leftover, own) = header::try_change(places, |header| {
+    let (leftover, own, size) = header::try_change(places, |header| {
         let leftover = header.claim.clone();
         let own = claim::take(places, header, holder)?;
         if let Some(leftover) = &leftover {
             header.needs_check |= has_announced_failure(places, leftover)?;
         }
-        Ok((leftover, own))
+        Ok((leftover, own, header.size))
     })?;
     fs::write(places.claim_note(), own.to_string()).at(places.claim_note())?;
     if leftover.is_some() {
-        settle_replicas(places, &disk)?;
+        settle_replicas(places)?;
         // A copy into the image can have left files with the right size and time, but without their contents.
         files::remove(places.beside_disk(Direction::In.listing()))?;
     }
-    loop_device::attach(places, &disk, is_job)
+    let file = Server::start(places, lock, guard, size.max(header::allocated(places)?))?;
+    loop_device::attach(places, &file, is_job)
 }
 
 pub fn mount_files(places: &Places, root: &Path, wsync: bool) -> Result<()> {
@@ -128,17 +127,13 @@ pub fn unmount_files(places: &Places) -> Result<bool> {
     Ok(try_to_unmount(places, &["--lazy"]))
 }
 
-/// The file system must be unmounted. The claim ends while the device still has the lock.
+/// The file system must be unmounted. The claim ends while the server still has the lock.
 ///
 /// After a failure, writes may be missing on some bricks or on all. The next user then acts as after a crash.
-pub fn release_image(places: &Places, has_failed: bool) -> Result<()> {
-    let outcome = if places.claim_note().exists() { end_claim(places, has_failed) } else { Ok(()) };
-    loop_device::detach(places)?;
-    outcome?;
-    files::remove(places.claim_note()).map(drop)
-}
-
-fn end_claim(places: &Places, has_failed: bool) -> Result<()> {
+pub fn end_claim(places: &Places, has_failed: bool) -> Result<()> {
+    if !places.claim_note().exists() {
+        return Ok(());
+    }
     header::try_change(places, |header| {
         header.needs_check |= has_failed;
         let noted = fs::read_to_string(places.claim_note()).at(places.claim_note())?.parse::<Claim>();
@@ -150,5 +145,6 @@ fn end_claim(places: &Places, has_failed: bool) -> Result<()> {
             header.claim = Some(claim::abandoned(own));
         }
         Ok(())
-    })
+    })?;
+    files::remove(places.claim_note()).map(drop)
 }

@@ -1,7 +1,6 @@
 //! The graph of the GlusterFS client of an image.
 //!
-//! Only this client has the translator for shards, and it has no caches. So no option of the volume can turn sharding off,
-//! or hold back a write, and the volume stays an ordinary one for all other files.
+//! It has no caches, so no option of the volume can hold back a write.
 
 use std::slice;
 
@@ -9,23 +8,56 @@ use brick::volfile::{CLIENT, Graph, REPLICATE, Translator};
 
 use crate::error::{Result, fail};
 use crate::layout::SHARD_BYTES;
+use crate::system::processes::Process;
 
-/// The name of the translator at the top.
-pub(super) const TOP: &str = "shards";
+/// GlusterFS clears the dirty mark of a file so many seconds after its last write, without a sync. The server comes first.
+pub(super) const MARK_DELAY: (&str, &str) = ("post-op-delay-secs", "20");
 
 /// Turns the graph of a volume into that of its image. The lockstep daemon uses it too.
 pub fn graph_of(volume_graph: &Graph) -> Result<Graph> {
-    let sets: Vec<_> = volume_graph.replica_sets().collect();
-    let [set] = &sets[..] else { fail!("an image needs a volume with one replica set, but this has {}", sets.len()) };
+    let mut graph = replication_of(volume_graph)?;
+    for client in graph.of_kind(CLIENT) {
+        client.unset(|key| key == "filter-O_DIRECT");
+    }
+    for replicate in graph.of_kind(REPLICATE) {
+        replicate.set("eager-lock", "on").set(MARK_DELAY.0, MARK_DELAY.1);
+    }
+    Ok(graph)
+}
+
+fn replication_of(volume_graph: &Graph) -> Result<Graph> {
+    let sets = volume_graph.replica_sets().count();
+    if sets != 1 {
+        fail!("an image needs a volume with one replica set, but this has {sets}");
+    }
     let mut graph = volume_graph.replication();
     for translator in &mut graph.0 {
         translator.unset(|key| key == "strict-locks");
     }
-    let mut shards = Translator::new(TOP, "features/shard", slice::from_ref(&set.replicate.name));
-    // Beyond `shard-lru-limit`, GlusterFS syncs a shard in the background, and `fsync` does not wait for that.
+    Ok(graph)
+}
+
+/// Whether release 0.3 has started this client, which then joins the shards by itself.
+pub fn joins_shards(client: Process) -> bool {
+    client.read("cmdline").contains("--aux-gfid-mount")
+}
+
+/// The graph of a running client must not change. So such a client keeps its own, until the service restarts.
+pub fn graph_that_joins_shards(volume_graph: &Graph) -> Result<Graph> {
+    let mut graph = replication_of(volume_graph)?;
+    let set = graph.of_kind(REPLICATE).map(|it| it.name.clone()).next().unwrap_or_default();
+    let mut shards = Translator::new("shards", "features/shard", slice::from_ref(&set));
     shards.set("shard-block-size", &SHARD_BYTES.to_string()).set("shard-lru-limit", "2000000000");
     graph.0.push(shards);
     Ok(graph)
+}
+
+/// A brick that has been away may have lost unsynced writes. So a sync of a descriptor with a lock then fails there, and
+/// marks the shard as stale on that brick.
+pub(super) fn refuse_returning_bricks(graph: &mut Graph) {
+    for client in graph.of_kind(CLIENT) {
+        client.set("strict-locks", "on");
+    }
 }
 
 /// The brick stays in the graph, so that each write leaves a mark for it. But nothing answers at its address.
@@ -48,10 +80,16 @@ mod tests {
         volume cache\ntype performance/write-behind\nsubvolumes set\nend-volume\n";
 
     #[test]
-    fn the_shards_sit_directly_on_the_only_replica_set() {
+    fn the_graph_has_only_the_one_replica_set() {
+        let names = |graph: &Graph| graph.0.iter().map(|it| it.name.clone()).collect::<Vec<_>>();
         let graph = graph_of(&Graph::parse(VOLUME)).unwrap();
-        assert_eq!(graph.0.iter().map(|it| &*it.name).collect::<Vec<_>>(), ["a", "b", "set", "shards"]);
-        assert_eq!((graph.0[0].option("strict-locks"), &graph.0[3].subvolumes[..]), (None, &["set".to_owned()][..]));
+        assert_eq!(
+            (graph.0[0].option("strict-locks"), names(&graph)),
+            (None, vec!["a".into(), "b".into(), "set".into()])
+        );
+        let earlier = graph_that_joins_shards(&Graph::parse(VOLUME)).unwrap();
+        assert_eq!(names(&earlier), ["a", "b", "set", "shards"]);
+        assert_eq!((earlier.0[2].option("post-op-delay-secs"), &*earlier.0[3].subvolumes[0]), (None, "set"));
         assert!(graph_of(&Graph::default()).is_err() && graph_of(&Graph::parse(&VOLUME.repeat(2))).is_err());
     }
 

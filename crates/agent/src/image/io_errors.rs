@@ -12,7 +12,9 @@ use rustix::fs::OFlags;
 use rustix::process::Signal;
 
 use super::filesystem::signal_users;
+use super::loop_device;
 use super::places::Places;
+use super::server::Server;
 use crate::error::Result;
 use crate::system::commands::{leave, own_program, wait_within};
 use crate::system::files;
@@ -23,7 +25,9 @@ pub const SYNC_COMMAND: &str = "background-sync";
 const SYNC_LIMIT: Duration = seconds(5);
 
 fn note_io_error(places: &Places) -> Result<()> {
-    if places.mounted_root().is_some_and(|root| files::sync_file_system(root).is_err()) {
+    let Some(root) = places.mounted_root() else { return Ok(()) };
+    let has_lost_server = Server::of(places).is_none() && !loop_device::lacks_server(places)?;
+    if has_lost_server || files::sync_file_system(root).is_err() {
         files::touch(places.failure_note())?;
     }
     Ok(())
@@ -50,7 +54,7 @@ pub fn has_failed_so_far(places: &Places) -> Result<bool> {
 /// Ends the programs that keep the sync from returning. The unmount would end them anyway.
 ///
 /// This process does the sync itself, and starts no helper meanwhile, because the signals spare no other process.
-pub fn has_failed_in_the_end(places: &Places) -> Result<bool> {
+pub fn sync_in_the_end(places: &Places) -> Result<()> {
     let (syncing, has_returned) = mpsc::channel::<()>();
     thread::scope(|scope| {
         scope.spawn(move || {
@@ -63,6 +67,5 @@ pub fn has_failed_in_the_end(places: &Places) -> Result<bool> {
         let outcome = note_io_error(places);
         drop(syncing);
         outcome
-    })?;
-    Ok(places.failure_note().exists())
+    })
 }

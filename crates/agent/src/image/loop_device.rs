@@ -1,6 +1,7 @@
 //! The loop device of an image.
 
 use std::fs::{self, File};
+use std::io::{Seek, SeekFrom};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
@@ -8,8 +9,8 @@ use rustix::fs::{CWD, FileType, Mode, OFlags, makedev, minor, mknodat};
 use rustix::io::Errno;
 
 use super::places::Places;
+use super::server::FILE_PREFIX;
 use crate::error::{Outcome, Result, fail};
-use crate::layout::{DISK, SHARD_BYTES};
 use crate::system::time::{seconds, within};
 use crate::system::{calls, files};
 
@@ -38,7 +39,7 @@ pub fn attach(places: &Places, disk: &File, detaches_itself: bool) -> Result<Fil
         files::remove(path)?;
         mknodat(CWD, path, FileType::BlockDevice, Mode::RUSR | Mode::WUSR, makedev(major, minor)).at(path)?;
         let device = files::open(path, OFlags::RDWR)?;
-        let Err(error) = calls::attach_loop(&device, disk, BLOCK_BYTES, SHARD_BYTES, detaches_itself).at(path) else {
+        let Err(error) = calls::attach_loop(&device, disk, BLOCK_BYTES, detaches_itself).at(path) else {
             return Ok(device);
         };
         drop(device);
@@ -55,8 +56,7 @@ fn settings_of(places: &Places) -> Result<Option<PathBuf>> {
     let find = || -> Result<_> {
         let number = minor(fs::metadata(&places.device).at(&places.device)?.rdev());
         let folder = fs::canonicalize(format!("/sys/dev/block/{LOOP_MAJOR}:{number}"))?;
-        // The path is incomplete after a lazy unmount.
-        Ok(read(folder.join("loop/backing_file"))?.ends_with(DISK).then_some(folder))
+        Ok(read(folder.join("loop/backing_file"))?.contains(FILE_PREFIX).then_some(folder))
     };
     Ok(find().unless(&[Errno::NOENT])?.flatten())
 }
@@ -65,11 +65,10 @@ pub fn is_attached(places: &Places) -> Result<bool> {
     Ok(settings_of(places)?.is_some())
 }
 
-/// If the bricks sync every write, a flush has nothing to do. Leaving it out saves a round trip for each commit.
-pub fn tune(places: &Places, skips_flushes: bool) -> Result<()> {
+pub fn tune(places: &Places) -> Result<()> {
     let Some(folder) = settings_of(places)? else { fail!("the image on volume {} is not attached", places.volume) };
     let set = |name: &str, value: &str| files::write(folder.join(name), value);
-    // `fstrim` would free the space of the image on the bricks.
+    // The server frees no space, because the bricks must keep it reserved.
     set("queue/discard_max_bytes", "0")?;
     set("queue/read_ahead_kb", "4096")?;
     let threshold = |line: &str| line.strip_prefix("nr_dirty_threshold ")?.parse::<usize>().ok();
@@ -82,18 +81,28 @@ pub fn tune(places: &Places, skips_flushes: bool) -> Result<()> {
     if folder.join("bdi/strict_limit").exists() {
         set("bdi/strict_limit", "1")?;
     }
-    if skips_flushes {
-        set(WRITE_CACHE, WRITE_THROUGH)?;
-    }
     Ok(())
 }
 
+/// Whether release 0.3 has attached the image, directly to the client. The file system then begins at an offset.
+pub fn lacks_server(places: &Places) -> Result<bool> {
+    settings_of(places)?.map_or(Ok(false), |folder| Ok(read(folder.join("loop/offset"))? != "0"))
+}
+
+/// Such a device sends no flushes in lockstep.
 pub fn writes_through(places: &Places) -> Result<bool> {
     settings_of(places)?.map_or(Ok(false), |folder| Ok(read(folder.join(WRITE_CACHE))? == WRITE_THROUGH))
 }
 
-pub fn follow_size(places: &Places) -> Result<()> {
-    calls::resize_loop(&files::open(&places.device, OFlags::RDONLY)?).at(&places.device)
+/// The file gets its new size in the background.
+pub fn await_size(places: &Places, size: u64) -> Result<()> {
+    let mut device = files::open(&places.device, OFlags::RDONLY)?;
+    let has_size =
+        || calls::resize_loop(&device).and_then(|()| device.seek(SeekFrom::End(0))).is_ok_and(|it| it >= size);
+    if !within(seconds(60), has_size) {
+        fail!("the device of the image on volume {} does not grow", places.volume);
+    }
+    Ok(())
 }
 
 /// Whether its file system is still mounted, also in another namespace.

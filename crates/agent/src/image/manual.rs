@@ -7,7 +7,7 @@ use signal_hook::consts::SIGINT;
 
 use super::check::{record_check, replay_log};
 use super::claim::{self, Holder};
-use super::filesystem::release_image;
+use super::filesystem::end_claim;
 use super::places::Places;
 use super::service::ServiceMount;
 use super::session::{with_device, with_sharded_volume};
@@ -69,7 +69,7 @@ pub fn repair(volume: &str, options: &[&str]) -> Result<()> {
         if status == 0 {
             record::forget_failed_mount(volume)?;
         }
-        release_image(&places, false)?;
+        end_claim(&places, false)?;
         Ok(status)
     };
     exit_with(with_sharded_volume(&places, || with_device(&places, repair))?)

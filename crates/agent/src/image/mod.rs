@@ -21,6 +21,7 @@ mod outline;
 pub mod places;
 mod record;
 mod reserve;
+pub mod server;
 mod service;
 mod session;
 
@@ -64,6 +65,9 @@ pub fn main(arguments: &[&str]) -> Result<()> {
         ["release", volume, ..] => manual::release(volume),
         ["check", volume, ..] => manual::repair(volume, &["-n"]),
         ["repair", volume, ref options @ ..] => manual::repair(volume, options),
+        [server::COMMAND, volume, image, guard, run] => {
+            guard.parse().map_or_else(|_| usage(), |it| server::serve(volume, image, it, run))
+        }
         [io_errors::SYNC_COMMAND, volume] => io_errors::sync_unless_running(&Places::of_service(volume)),
         _ => usage(),
     }

@@ -12,8 +12,8 @@ use glob::Pattern;
 use rustix::fs::OFlags;
 use rustix::io::Errno;
 
-use super::header;
 use super::places::Places;
+use super::{client, header};
 use crate::error::{Outcome, Result};
 use crate::system::{files, mounts};
 
@@ -87,7 +87,7 @@ fn update_copy(original: &Path, copy: &Path) -> Result<()> {
         target.set_permissions(Permissions::from_mode(status.mode() & 0o600))?;
         target.write_all(&data)?;
         target.set_len(data.len() as u64)?;
-        target.sync_all()
+        client::sync(&target)
     };
     fill().at(copy)
 }

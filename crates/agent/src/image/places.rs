@@ -24,7 +24,7 @@ impl Places {
         Self { volume: volume.to_owned(), run: run.into(), device: device.into() }
     }
 
-    /// The mount of the volume on which the shards appear as one file.
+    /// The mount of the volume, which has the header and the shards.
     pub fn sharded(&self) -> PathBuf {
         self.run.join("volume")
     }

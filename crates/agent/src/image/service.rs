@@ -3,20 +3,19 @@
 use std::path::PathBuf;
 use std::{env, fs};
 
-use rustix::fs::{IFlags, OFlags, ioctl_getflags};
 use rustix::io::Errno;
 
 use super::check::check_before_use;
 use super::claim::Holder;
 use super::crash::announce_failure;
-use super::filesystem::{mount_files, release_image, require_root, take_image, unmount_files};
-use super::io_errors::{has_failed_in_the_end, has_failed_so_far};
+use super::filesystem::{end_claim, mount_files, require_root, take_image, unmount_files};
+use super::io_errors::{has_failed_so_far, sync_in_the_end};
 use super::places::Places;
+use super::server::{Guard, Server};
 use super::{client, exit_with, header, loop_device, outline, record};
 use crate::daemon::VolumeMount;
 use crate::error::{Outcome, Result, fail};
 use crate::layout::header::{Claimant, ImageState};
-use crate::layout::{FOLDER, SHARDS, brick_paths, read_graph};
 use crate::notes::{Note, Notes};
 use crate::system::{calls, files, log, mounts, processes};
 
@@ -90,13 +89,12 @@ impl ServiceMount {
         if found.state != ImageState::Live && (found.equal_at.is_empty() || !is_service) {
             fail!(Refused: "the image on volume {volume} does not have the files of the service");
         }
-        drop(take_image(places, holder)?);
+        drop(take_image(places, holder, if self.lockstep.is_some() { Guard::Daemon } else { Guard::Locks })?);
         let needs_check = header::try_change(places, |header| {
             (header.state, header.equal_at) = (ImageState::Live, String::new());
             Ok(header.needs_check)
         })?;
-        // Without lockstep, only a flush syncs the marks that show which brick has missed a write.
-        loop_device::tune(places, self.lockstep.is_some() && do_bricks_sync(volume)?)?;
+        loop_device::tune(places)?;
         if needs_check {
             check_before_use(places, &self.root, is_service)?;
         }
@@ -141,16 +139,22 @@ impl ServiceMount {
     /// All of a stop, except for that of lockstep.
     fn take_down(&self) -> Result<()> {
         let (places, notes) = (&self.places, Notes::of(&self.places.volume));
-        let mut has_failed = has_failed_in_the_end(places)?;
+        sync_in_the_end(places)?;
         let is_unmounted = unmount_files(places)?;
+        // The server can also have failed during the unmount.
+        let mut has_failed = places.failure_note().exists();
         if let Err(error) = self.release(is_unmounted, has_failed) {
             log!("the image will be checked at its next start: {error}");
             if let Ok(claim) = fs::read_to_string(places.claim_note()) {
                 announce_failure(places, claim.rsplit(' ').next().unwrap_or_default());
             }
-            loop_device::detach(places)?;
             has_failed = true;
         }
+        loop_device::detach(places)?;
+        if is_unmounted {
+            Server::await_end(places);
+        }
+        Server::kill(places);
         if has_failed && self.lockstep.is_some() {
             // Pacemaker may have tried to restart a program on the failed file system. The daemon clears that failure.
             _ = notes.set(Note::Disturbed);
@@ -170,11 +174,7 @@ impl ServiceMount {
         if !is_unmounted {
             fail!("{} is still in use", self.root.display());
         }
-        release_image(&self.places, has_failed)?;
-        if mounts::is_mounted(&self.places.sharded()) {
-            client::clear_marks(&self.places)?;
-        }
-        Ok(())
+        end_claim(&self.places, has_failed)
     }
 }
 
@@ -184,16 +184,4 @@ impl ServiceMount {
 fn protect_clients() {
     _ = calls::become_io_flusher();
     processes::protect_from_oom_killer();
-}
-
-/// `apply` sets this flag on all bricks, and `status` checks it. A node can check only its own.
-fn do_bricks_sync(volume: &str) -> Result<bool> {
-    for path in brick_paths(&read_graph(volume)?).iter().flat_map(|brick| [SHARDS, FOLDER].map(|it| brick.join(it))) {
-        if let Some(folder) = files::open(&path, OFlags::RDONLY).unless(&[Errno::NOENT])?
-            && !ioctl_getflags(&folder).at(&path)?.contains(IFlags::SYNC)
-        {
-            return Ok(false);
-        }
-    }
-    Ok(true)
 }

@@ -10,8 +10,9 @@ use brick::volfile;
 
 use super::check::check_before_use;
 use super::claim::{Holder, JobAttribute};
-use super::filesystem::{mount_files, release_image, take_image};
+use super::filesystem::{end_claim, mount_files, take_image};
 use super::places::Places;
+use super::server::{Guard, Server};
 use super::{client, header, outline};
 use crate::error::{Kind, Outcome, Result};
 use crate::system::commands::{Run, command};
@@ -66,15 +67,18 @@ pub fn with_plain_volume<T>(places: &Places, work: impl FnOnce(&Path) -> Result<
 
 /// Attaches the image.
 ///
-/// No client may start from here on. If it were the last process with the file system, it would wait for itself.
+/// No client or server may start during the work. If it were the last process with the file system, it would wait for
+/// itself.
 pub fn with_device<T>(places: &Places, work: impl FnOnce() -> Result<T>) -> Result<T> {
     let attribute = JobAttribute::prepare(places)?;
-    // This comes before the thread that watches Pacemaker, which must see the same mounts.
-    hide_mounts()?;
-    let device = take_image(places, Holder::Job(&attribute))?;
-    let result = work()?;
-    device.sync_all().at(&places.device)?;
-    Ok(result)
+    let device = take_image(places, Holder::Job(&attribute), Guard::Locks)?;
+    let outcome = hide_mounts().and_then(|()| work());
+    let synced = device.sync_all().at(&places.device);
+    // The device detaches itself.
+    drop(device);
+    files::remove(&places.device)?;
+    Server::await_end(places);
+    outcome.and_then(|result| synced.map(|()| result))
 }
 
 /// Passes the root of the file system. If the service has it mounted on this node, that mount is used.
@@ -102,6 +106,6 @@ fn with_own_mount<T>(places: &Places, work: impl FnOnce(&Places, &Path) -> Resul
         Ok(result)
     });
     command!("umount", "--no-canonicalize", &root).run()?;
-    release_image(places, outcome.is_err())?;
+    end_claim(places, outcome.is_err())?;
     outcome
 }

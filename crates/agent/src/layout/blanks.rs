@@ -24,10 +24,11 @@ pub struct Blank {
     pub id: Uuid,
 }
 
-pub fn sync_each_write(file: &File) -> Result<()> {
-    let flags = ioctl_getflags(file)?;
-    if !flags.contains(IFlags::SYNC) {
-        ioctl_setflags(file, flags | IFlags::SYNC)?;
+/// A new shard has no name yet, and so does not inherit the flag `chattr +S`. A service that release 0.3 has started
+/// relies on it.
+pub fn inherit_flag(root: &Path, shard: &File) -> Result<()> {
+    if ioctl_getflags(files::open(root.join(SHARDS), OFlags::RDONLY)?)?.contains(IFlags::SYNC) {
+        ioctl_setflags(shard, ioctl_getflags(shard)? | IFlags::SYNC)?;
     }
     Ok(())
 }
@@ -48,7 +49,7 @@ fn create(root: &Path, blank: &Blank) -> Result<File> {
     fsetxattr(&file, ID_KEY, blank.id.as_bytes(), XattrFlags::empty())?;
     fsetxattr(&file, NAME_KEY, format!("{SHARDS_ID}/{}", blank.name).as_bytes(), XattrFlags::empty())?;
     reserve(&file, 0, SHARD_BYTES)?;
-    sync_each_write(&file)?;
+    inherit_flag(root, &file)?;
     Ok(file)
 }
 

@@ -24,7 +24,6 @@ pub const FOLDER: &str = ".bricklayer-image";
 pub const DISK: &str = ".bricklayer-image/disk";
 pub const SHARDS: &str = ".shard";
 pub const SHARDS_ID: Uuid = Uuid::from_u128(0xbe31_8638_e8a0_4c6d_977d_7a93_7aa8_4806);
-/// A brick writes to a shard one request at a time, so larger ones slow a large write down. They also lengthen a resync.
 pub const SHARD_BYTES: u64 = 16 << 20;
 
 /// These are relative to the root of a brick. The first two list the files that are blamed, and those that are dirty.

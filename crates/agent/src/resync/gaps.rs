@@ -5,32 +5,24 @@
 use std::collections::HashSet;
 use std::path::Path;
 
-use rustix::fs::OFlags;
-
 use super::replica::Replica;
 use crate::error::{Result, fail};
-use crate::layout::blanks::sync_each_write;
 use crate::layout::key_blocks::find_damage;
 use crate::layout::{DEAD_BLOCKS, DISK, FOLDER, Image, SHARD_BYTES, SHARDS, require_id};
 use crate::notes::{Defect, Note, Notes};
 use crate::system::files;
 
-/// A thorough search also finds short shards, and sets the flag that a new file does not inherit on btrfs.
+/// A thorough search also finds short shards.
 pub(super) fn missing_shards(root: &Path, image: Image, is_thorough: bool) -> Result<Vec<String>> {
     let (present, mut missing) = (HashSet::<_>::from_iter(files::names(root.join(SHARDS))?), Vec::new());
     for name in image.shards() {
-        if !present.contains(name.as_bytes()) || (is_thorough && !check_shard(&root.join(SHARDS).join(&name))?) {
+        let is_short =
+            || files::status(&root.join(SHARDS).join(&name)).map(|it| it.is_none_or(|it| it.len() < SHARD_BYTES));
+        if !present.contains(name.as_bytes()) || (is_thorough && is_short()?) {
             missing.push(name);
         }
     }
     Ok(missing)
-}
-
-fn check_shard(path: &Path) -> Result<bool> {
-    let shard = files::open(path, OFlags::RDONLY | OFlags::NOFOLLOW)?;
-    // `status` reports a file system without this flag.
-    _ = sync_each_write(&shard);
-    Ok(shard.metadata()?.len() >= SHARD_BYTES)
 }
 
 /// The header is the first file of an image, and the last one to go.

@@ -69,7 +69,7 @@ fn fetch(replica: &Replica, name: &Name, other: OtherReplica, is_forced: bool) -
         }
     }
     copy.sync_all()?;
-    blanks::sync_each_write(&copy)?;
+    blanks::inherit_flag(&replica.root, &copy)?;
     metadata::copy(&replica.peer, &replica.own, id, &replica.own.get_id(id)?)?;
     Ok(replica.own.rename(&draft, name)?)
 }

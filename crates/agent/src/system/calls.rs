@@ -55,8 +55,8 @@ pub fn resize_loop(device: &File) -> io::Result<()> {
     ioctl_with_number(device, LOOP_SET_CAPACITY, 0).map(drop)
 }
 
-/// Attaches `disk` from `offset` on, with direct I/O.
-pub fn attach_loop(device: &File, disk: &File, block_bytes: u32, offset: u64, detaches_itself: bool) -> io::Result<()> {
+/// Attaches `disk` with direct I/O.
+pub fn attach_loop(device: &File, disk: &File, block_bytes: u32, detaches_itself: bool) -> io::Result<()> {
     const AUTOCLEAR: u32 = 4;
     const DIRECT_IO: u32 = 16;
     /// `struct loop_config`
@@ -65,17 +65,68 @@ pub fn attach_loop(device: &File, disk: &File, block_bytes: u32, offset: u64, de
     struct Config {
         disk: i32,
         block_bytes: u32,
-        status: [u64; 3],
-        offset: u64,
-        limit_and_encryption: [u32; 5],
+        status: [u32; 13],
         flags: u32,
         names_and_reserve: [u64; 30],
     }
     const _: () = assert!(size_of::<Config>() == 304);
     let flags = if detaches_itself { DIRECT_IO | AUTOCLEAR } else { DIRECT_IO };
-    let mut config = Config { disk: disk.as_raw_fd(), block_bytes, offset, flags, ..Config::default() };
+    let mut config = Config { disk: disk.as_raw_fd(), block_bytes, flags, ..Config::default() };
     // SAFETY: `Config` is what the request reads.
     unsafe { ioctl_with(device, LOOP_CONFIGURE, &mut config) }
+}
+
+/// A context of the kernel's asynchronous I/O, for one request at a time.
+///
+/// FUSE sends all pieces of such a request at once, and does not keep the file locked until the answer.
+pub struct Transfers(libc::c_ulong);
+
+impl Transfers {
+    pub fn new() -> io::Result<Self> {
+        let mut context: libc::c_ulong = 0;
+        // SAFETY: the call writes that number.
+        counted(unsafe { libc::syscall(libc::SYS_io_setup, 1_usize, &raw mut context) }).map(|_| Self(context))
+    }
+
+    pub fn read_exact_at(&mut self, file: &File, data: &mut [u8], offset: u64) -> io::Result<()> {
+        // SAFETY: the kernel may write to this memory.
+        unsafe { self.run(0, 0, file, data, offset) }
+    }
+
+    pub fn write_all_at(&mut self, file: &File, data: &[u8], offset: u64, is_synced: bool) -> io::Result<()> {
+        const RWF_DSYNC: u64 = 2;
+        let flags = if is_synced { RWF_DSYNC } else { 0 };
+        // SAFETY: the kernel only reads this memory.
+        unsafe { self.run(1, flags, file, std::ptr::from_ref(data).cast_mut(), offset) }
+    }
+
+    /// # Safety
+    ///
+    /// `data` must be valid for the operation.
+    unsafe fn run(&mut self, operation: u64, flags: u64, file: &File, data: *mut [u8], offset: u64) -> io::Result<()> {
+        const { assert!(cfg!(target_endian = "little")) };
+        let operation = operation | u64::from(file.as_raw_fd().cast_unsigned()) << 32;
+        // These are `struct iocb` and `struct io_event`.
+        let mut request = [0, flags << 32, operation, data.expose_provenance() as u64, data.len() as u64, offset, 0, 0];
+        let (mut requests, mut event) = ([request.as_mut_ptr()], [0_i64; 4]);
+        // SAFETY: the request and its data outlive the transfer, because nothing below returns before its event.
+        counted(unsafe { libc::syscall(libc::SYS_io_submit, self.0, 1_usize, &raw mut requests) })?;
+        // SAFETY: the call writes one event. Only a signal makes it fail.
+        while unsafe { libc::syscall(libc::SYS_io_getevents, self.0, 1_usize, 1_usize, &raw mut event, 0_usize) } != 1 {
+        }
+        if usize::try_from(event[2]) == Ok(data.len()) { Ok(()) } else { Err(io::Error::from_raw_os_error(libc::EIO)) }
+    }
+}
+
+impl Drop for Transfers {
+    fn drop(&mut self) {
+        // SAFETY: it takes only a number.
+        unsafe { libc::syscall(libc::SYS_io_destroy, self.0) };
+    }
+}
+
+fn counted(result: libc::c_long) -> io::Result<usize> {
+    result.try_into().map_err(|_| io::Error::last_os_error())
 }
 
 /// Lets the start of `target` share this range of `source` on the disk.

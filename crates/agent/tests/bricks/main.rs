@@ -4,6 +4,7 @@
 mod bad_sectors;
 mod harness;
 mod image_commands;
+mod image_server;
 mod images;
 mod resync;
 mod verify;

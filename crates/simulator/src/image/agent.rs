@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use super::{AGENT, DEVICES, StoredImage, open, volume_path, write};
+use super::{AGENT, DEVICES, StoredImage, open, server_note, volume_path, write};
 use crate::host::disk::ActiveMount;
 use crate::pacemaker::cib::config::CibPrimitive;
 use crate::pacemaker::cib::state::rc;
@@ -44,11 +44,13 @@ pub(crate) fn mount(world: &mut World, at: &NodeName, primitive: &CibPrimitive) 
         .node_mut(at)
         .mounts
         .insert(directory.clone(), ActiveMount { source, fstype, tcp_timeout: None, dirsync: false });
+    world.node_mut(at).put(&server_note(volume), "", "600");
     (rc::OK, String::new())
 }
 
 pub(crate) fn unmount_volume(node: &mut Node, primitive: &CibPrimitive) {
     if let Some(volume) = volume_of(primitive) {
         node.mounts.remove(&volume_path(volume));
+        node.files.remove(&server_note(volume));
     }
 }

@@ -24,6 +24,11 @@ const DEVICES: &str = "/dev/bricklayer/";
 /// Measured: a new XFS with its log.
 const OVERHEAD_KB: u64 = 105_000;
 
+/// A mount by release 0.3 has none.
+fn server_note(volume: &str) -> String {
+    format!("/run/bricklayer/image-{volume}/server")
+}
+
 fn volume_path(volume: &str) -> String {
     format!("/run/bricklayer/image-{volume}/volume")
 }

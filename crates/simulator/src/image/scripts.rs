@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{StoredImage, free_bytes, has_plain_files, jobs};
+use super::{StoredImage, free_bytes, has_mounted, has_plain_files, jobs, server_note};
 use crate::program::{Call, failed, printed, silent};
 use crate::{NodeName, Output, World};
 
@@ -11,6 +11,8 @@ pub(crate) fn query(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
     let [volume, brick] = call.args else { return failed(2, "query-image: VOLUME BRICK\n") };
     let (node, mut lines) = (&world.nodes[at], Vec::from_iter(jobs::line(world, at, volume)));
     lines.extend(free_bytes(world, at, volume).map(|bytes| format!("free\t{bytes}")));
+    let lacks_server = has_mounted(node, volume) && !node.files.contains_key(&server_note(volume));
+    lines.extend(lacks_server.then(|| "serverless\t-".to_owned()));
     if let Some(directory) = node.directory(brick) {
         if let Some(StoredImage { serial, is_live, size, has_copy, equal_at, needs_check, outline }) = &directory.image
         {
@@ -23,16 +25,23 @@ pub(crate) fn query(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
         let reserved = directory.reserved_bytes.max(directory.image.as_ref().map_or(0, |image| image.size));
         lines.extend((reserved > 0).then(|| format!("shards\t{}", reserved >> 24)));
         lines.extend(has_plain_files(directory).then(|| "files\t-".to_owned()));
-        lines.extend(directory.syncs_shards.then(|| "synced\tshards".to_owned()));
+        lines.extend(directory.syncs_shards.then(|| "synced\tall".to_owned()));
     }
     printed(lines.into_iter().map(|line| line + "\n").collect::<String>())
 }
 
-/// Simulates the script `sync-shards BRICK`.
 pub(crate) fn sync_shards(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    set_synced(world, at, call, true)
+}
+
+pub(crate) fn unsync_shards(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    set_synced(world, at, call, false)
+}
+
+fn set_synced(world: &mut World, at: &NodeName, call: &Call<'_>, is_synced: bool) -> Output {
     let Some(directory) = call.args.first().and_then(|path| world.node_mut(at).directory_mut(path)) else {
         return failed(1, "chattr: No such file or directory while trying to stat the brick\n");
     };
-    directory.syncs_shards = true;
+    directory.syncs_shards = is_synced;
     silent()
 }

@@ -1,4 +1,4 @@
-//! Plans the image of each mount: the programs, its creation and growth, and the bricks' flag for synced writes.
+//! Plans the image of each mount: the programs, its creation and its growth.
 
 mod bricks;
 mod jobs;

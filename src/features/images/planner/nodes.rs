@@ -3,7 +3,7 @@
 use crate::desired::conditions;
 use crate::features::images::state::ImageMount;
 use crate::features::images::{packages, program};
-use crate::model::{Condition, NodeName, Subject, SubjectKind, SubjectState};
+use crate::model::{Condition, NodeName};
 
 /// The node for a job. Without a mount of the service, it is always the same, so that it reads the same replica.
 pub(super) fn worker<'a>(image: &ImageMount<'a>) -> Option<&'a NodeName> {
@@ -18,13 +18,7 @@ pub(super) fn installed(image: &ImageMount<'_>, node: &NodeName) -> Vec<Conditio
     packages.map(|package| conditions::package_installed(node, package)).chain(files).collect()
 }
 
-pub(super) fn synced(image: &ImageMount<'_>, node: &NodeName) -> Condition {
-    Subject::on(SubjectKind::Image, &image.mount.volume, node).is(SubjectState::Marked)
-}
-
 /// The conditions that Pacemaker can mount the image on every node.
 pub(super) fn mountable(image: &ImageMount<'_>) -> Vec<Condition> {
-    let programs = image.cx.spec.nodes.keys().flat_map(|node| installed(image, node));
-    let flags = image.data_bricks().filter(|_| image.mount.image.is_some()).map(|brick| synced(image, &brick.node));
-    programs.chain(flags).collect()
+    image.cx.spec.nodes.keys().flat_map(|node| installed(image, node)).collect()
 }

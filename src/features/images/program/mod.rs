@@ -13,6 +13,7 @@ use crate::tools::{field, rows, succeeded};
 
 const QUERY_IMAGE: Script = script!("query-image", "../scripts/sync-flag.sh", "../scripts/query-image.sh");
 const SYNC_SHARDS: Script = script!("sync-shards", "../scripts/sync-flag.sh", "../scripts/sync-shards.sh");
+const UNSYNC_SHARDS: Script = script!("unsync-shards", "../scripts/unsync-shards.sh");
 /// The version of the header that this release reads.
 const HEADER_FORMAT: u32 = 1;
 const SHARD_BYTES: u64 = 16 << 20;
@@ -76,18 +77,19 @@ pub(crate) struct ImageReport {
     pub(super) damaged: Option<String>,
     /// Whether the brick has other files than the image.
     pub(super) has_files: bool,
-    pub(super) synced: SyncedFiles,
+    /// Whether release 0.3 has attached the image here. That device relies on bricks that sync each write.
+    pub(super) lacks_server: bool,
+    pub(super) synced: SyncedShards,
     /// The bytes of the brick's shards, also of those beyond the end of the image.
     pub(super) reserved: u64,
 }
 
-/// The files for which a brick syncs each write.
+/// The shards for which a brick syncs each write.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum SyncedFiles {
+pub(super) enum SyncedShards {
     #[default]
     None,
-    Shards,
-    /// Also all new files, as on a brick that was empty.
+    Some,
     All,
 }
 
@@ -115,7 +117,8 @@ fn read_report(output: &Output) -> Result<ImageReport, ReadError> {
             "shards" => report.reserved = field(value)?.map_or(0, |count: u64| count * SHARD_BYTES),
             "damaged" => report.damaged = Some(value.to_owned()),
             "files" => report.has_files = true,
-            "synced" => report.synced = if value == "all" { SyncedFiles::All } else { SyncedFiles::Shards },
+            "synced" => report.synced = if value == "all" { SyncedShards::All } else { SyncedShards::Some },
+            "serverless" => report.lacks_server = true,
             other => return Err(ReadError::Garbled(format!("unknown kind `{other}`"))),
         }
     }
@@ -127,8 +130,9 @@ fn read_header(text: &str) -> Result<ImageHeader, ReadError> {
     header.ok_or_else(|| ReadError::Garbled("the header of the image is damaged, or is from a newer bricklayer".into()))
 }
 
-pub(super) fn sync_shards(brick: &AbsPath) -> Command {
-    Command::changes(Program::Script(SYNC_SHARDS), [brick.as_str()]).within(Duration::from_secs(600))
+pub(super) fn set_synced(brick: &AbsPath, is_synced: bool) -> Command {
+    let script = if is_synced { SYNC_SHARDS } else { UNSYNC_SHARDS };
+    Command::changes(Program::Script(script), [brick.as_str()]).within(Duration::from_secs(600))
 }
 
 /// Slow work, which runs in the background on one node.

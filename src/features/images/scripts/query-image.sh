@@ -23,6 +23,8 @@ if [ -b "/dev/bricklayer/$volume" ] && path=$(findmnt -ncf -o TARGET -S "/dev/br
   line free "$((${blocks% *} * ${blocks#* }))"
 fi
 
+if [ -b "/dev/bricklayer/$volume" ] && [ ! -e "$run/server" ]; then line serverless -; fi
+
 if [ "$brick" = - ] || [ ! -d "$brick" ]; then exit; fi
 damaged=''
 if [ -e "$disk" ]; then damaged=$(/usr/local/lib/bricklayer/image damage "$brick" 2>/dev/null) || :; fi
@@ -35,6 +37,6 @@ if [ -d "$brick/.shard" ]; then line shards "$(find "$brick/.shard" -mindepth 1 
 first=$(find "$brick" -mindepth 1 -maxdepth 1 ! -name '.glusterfs*' ! -name .shard ! -name .bricklayer-image \
   ! -name .trashcan -print -quit)
 if [ -n "$first" ]; then line files -; fi
-if command -v lsattr >/dev/null && syncs_shards "$brick" 2>/dev/null; then
-  if has_flag "$brick"; then line synced all; else line synced shards; fi
+if { has_flag "$brick/.shard" || has_flag "$brick"; } 2>/dev/null; then
+  if syncs_shards "$brick"; then line synced all; else line synced some; fi
 fi

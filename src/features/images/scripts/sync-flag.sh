@@ -1,4 +1,5 @@
-# The flag with which a brick syncs each write to a shard. A new file or folder inherits it from its folder.
+# The flag with which a brick syncs each write to a shard. A new file or folder inherits it from its folder. Only a
+# service that release 0.3 has started needs it.
 # shellcheck disable=SC2034 # the scripts use the variables
 
 has_flag() { flags=$(lsattr -d -- "$1") && case ${flags%% *} in *S*) ;; *) false ;; esac; }

@@ -69,6 +69,8 @@ fn an_io_error_restarts_the_service_on_a_checked_file_system_and_damage_keeps_it
     };
     lab.sh(active, "kill -KILL $(pgrep -f '^[^ ]*glusterfs .*image-data00/volume$')");
     await_check();
+    lab.sh(cluster.active_and_standby().0, "kill -KILL $(cut -d ' ' -f 1 /run/bricklayer/image-data00/server)");
+    await_check();
     lab.sh(cluster.active_and_standby().0, "xfs_io -x -c shutdown /gldata00");
     await_check();
     // Another mount namespace keeps the file system, which must not get the node fenced.

@@ -111,7 +111,14 @@ impl Client {
         let graph = with_count(&self.graph, state);
         let has_image = image::places::Places::of_service(&self.volume).sharded().as_os_str()
             == &*self.notes.read(Note::MountPoint);
-        Ok(if has_image { image::graph::graph_of(&graph)? } else { graph }.to_string())
+        let graph = if !has_image {
+            graph
+        } else if self.processes.iter().copied().any(image::graph::joins_shards) {
+            image::graph::graph_that_joins_shards(&graph)?
+        } else {
+            image::graph::graph_of(&graph)?
+        };
+        Ok(graph.to_string())
     }
 
     /// Passes changes of the volume on to the client.

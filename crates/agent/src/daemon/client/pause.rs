@@ -9,6 +9,8 @@ use super::dump::Dump;
 use super::{Client, programs};
 use crate::daemon::pace::Pace;
 use crate::error::{Result, fail};
+use crate::image::places::Places;
+use crate::image::server::Server;
 use crate::notes::Note;
 use crate::system::commands::{leave, own_program};
 use crate::system::files;
@@ -96,9 +98,19 @@ impl Client {
     fn stop_programs(&self, pace: &Pace) -> Result<()> {
         let mut stopped = Process::listed(&self.notes.read(Note::Stopped));
         stopped.extend(programs::open_files(&self.mount_point).into_iter().map(|it| it.0));
+        let server = Server::of(&Places::of_service(&self.volume));
+        stopped.extend(server.map(|it| it.0));
         stopped.sort();
         stopped.dedup();
         self.notes.write(Note::Stopped, stopped.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"))?;
+        // The server of an image closes its files instead. Its client would otherwise keep their locks and marks.
+        if let Some(server) = server {
+            stopped.retain(|it| *it != server.0);
+            server.pause()?;
+            if !pace.within(seconds(3), || !server.has_open_shards()) {
+                fail!("the server of the image still has open shards");
+            }
+        }
         for program in &stopped {
             _ = program.signal(Signal::STOP);
         }

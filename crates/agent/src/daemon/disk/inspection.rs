@@ -61,12 +61,12 @@ pub fn restore_deferred(root: &Path) -> Result<()> {
 
 /// Whether the brick lists each shard in which the replicas can differ, also after a power cut.
 ///
-/// That needs an image whose shards are synced with each write. A brick adds a shard to its index before it writes to
-/// it, and `dirsync` or `chattr +D` puts that entry on the disk at once.
+/// A brick adds a shard to its index before it writes to it, and `dirsync` or `chattr +D` puts that entry on the disk at
+/// once. The server of an image lets the entry end only after it has synced the shard.
 pub fn has_durable_index(root: &Path) -> bool {
     let flags =
         files::open(root.join(FOLDER), OFlags::RDONLY | OFlags::DIRECTORY).ok().and_then(|it| ioctl_getflags(it).ok());
     let mount = || mounts::containing(&root.canonicalize().ok()?);
     let has_dirsync = || mount().is_some_and(|it| it.options.split(',').any(|it| it == "dirsync"));
-    flags.is_some_and(|it| it.contains(IFlags::SYNC) && (it.contains(IFlags::DIRSYNC) || has_dirsync()))
+    flags.is_some_and(|it| it.contains(IFlags::DIRSYNC) || has_dirsync())
 }

@@ -1,0 +1,263 @@
+//! Reads, writes and syncs the shards, as ordinary files of the volume.
+//!
+//! A shard is never closed with unsynced writes, because GlusterFS then clears its dirty mark.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use std::ops::Range;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::SeqCst;
+use std::sync::atomic::{AtomicBool, AtomicUsize};
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+use std::{iter, mem};
+
+use parking_lot::{Mutex, RwLock, RwLockWriteGuard};
+use rustix::fs::{FlockOperation, OFlags, flock};
+
+use super::Guard;
+use crate::error::{Error, Outcome, Result, fail};
+use crate::image::client;
+use crate::layout::SHARD_BYTES;
+use crate::system::calls::Transfers;
+use crate::system::crew::Crew;
+use crate::system::files;
+use crate::system::time::{millis, seconds};
+
+/// An open shard keeps a healer waiting, and is compared after a crash.
+const LONGEST_IDLE: Duration = seconds(1);
+/// Only a new descriptor reaches a brick that has returned.
+const LONGEST_OPEN: Duration = seconds(10);
+const MOST_OPEN: usize = 1024;
+/// A brick has as many threads for them.
+const PARALLEL_SYNCS: usize = 16;
+const TICK: Duration = millis(100);
+
+pub struct Settings {
+    /// The path of a shard without its number.
+    pub prefix: String,
+    pub guard: Guard,
+    pub failure_note: PathBuf,
+    pub is_paused: Arc<AtomicUsize>,
+}
+
+#[derive(Default)]
+struct Shard {
+    /// Requests share it. Opening and closing exclude them.
+    file: RwLock<Option<File>>,
+    is_unsynced: AtomicBool,
+    /// Whether this descriptor has made GlusterFS mark it.
+    is_dirty: Mutex<bool>,
+}
+
+struct Entry {
+    shard: Arc<Shard>,
+    opened: Instant,
+    used: Instant,
+}
+
+pub struct Shards {
+    settings: Settings,
+    table: Mutex<BTreeMap<u64, Entry>>,
+    /// Those with a write since the last flush began.
+    written: Mutex<BTreeSet<u64>>,
+    flushing: Mutex<()>,
+    has_lost_writes: AtomicBool,
+}
+
+/// The number of each shard that a request touches, with the offset in it, and the part of the request.
+fn pieces(offset: u64, length: usize) -> impl Iterator<Item = (u64, u64, Range<usize>)> {
+    let mut done = 0;
+    iter::from_fn(move || {
+        let (start, position) = (done, offset + done as u64);
+        done = length.min(start + files::length(SHARD_BYTES - position % SHARD_BYTES));
+        (start < done).then_some((position / SHARD_BYTES + 1, position % SHARD_BYTES, start..done))
+    })
+}
+
+impl Shards {
+    pub fn new(settings: Settings) -> Self {
+        let (table, written, flushing, has_lost_writes) = Default::default();
+        Self { settings, table, written, flushing, has_lost_writes }
+    }
+
+    pub fn read(&self, transfers: &mut Transfers, offset: u64, data: &mut [u8]) -> Result<()> {
+        pieces(offset, data.len()).try_for_each(|(number, offset, part)| {
+            self.with_file(number, |_, file| Ok(transfers.read_exact_at(file, &mut data[part.clone()], offset)?))
+        })
+    }
+
+    pub fn write(&self, transfers: &mut Transfers, offset: u64, data: &[u8], is_synced: bool) -> Result<()> {
+        pieces(offset, data.len()).try_for_each(|(number, offset, part)| {
+            self.with_file(number, |shard, file| {
+                self.require_no_loss()?;
+                self.mark(shard, file)?;
+                let outcome = transfers.write_all_at(file, &data[part.clone()], offset, is_synced).at("write");
+                if is_synced {
+                    return outcome.inspect_err(|error| self.note_loss(error));
+                }
+                outcome?;
+                shard.is_unsynced.store(true, SeqCst);
+                self.written.lock().insert(number);
+                Ok(())
+            })
+        })
+    }
+
+    /// Covers each write that has returned.
+    pub fn flush(&self) -> Result<()> {
+        let _turn = self.flushing.lock();
+        let written = mem::take(&mut *self.written.lock());
+        // A shard that is being closed is synced once its lock is free.
+        self.for_each(written, |shard| self.sync(shard, shard.file.read().as_ref()))?;
+        self.require_no_loss()
+    }
+
+    pub fn close_all(&self) -> Result<()> {
+        self.close_if(|_| true)
+    }
+
+    pub fn keep_closing(&self) {
+        loop {
+            sleep(TICK);
+            let is_due = |it: &Entry| it.used.elapsed() > LONGEST_IDLE || it.opened.elapsed() > LONGEST_OPEN;
+            _ = self.close_if(|it| self.is_paused() || is_due(it));
+        }
+    }
+
+    fn is_paused(&self) -> bool {
+        self.settings.is_paused.load(SeqCst) != 0
+    }
+
+    fn require_no_loss(&self) -> Result<()> {
+        if self.has_lost_writes.load(SeqCst) {
+            fail!("a sync has failed");
+        }
+        Ok(())
+    }
+
+    /// A descriptor with a lock can have lost the bricks one after the other, so it gets a second attempt with a new one.
+    fn with_file(&self, number: u64, mut work: impl FnMut(&Shard, &File) -> Result<()>) -> Result<()> {
+        while self.is_paused() {
+            sleep(millis(5));
+        }
+        let shard = self.take(number);
+        let mut attempt = || {
+            let mut file = shard.file.read();
+            if file.is_none() {
+                drop(file);
+                let mut slot = shard.file.write();
+                if slot.is_none() {
+                    *slot = Some(self.open(number)?);
+                }
+                file = RwLockWriteGuard::downgrade(slot);
+            }
+            file.iter().try_for_each(|file| work(&shard, file))
+        };
+        match attempt() {
+            Err(_) if self.settings.guard == Guard::Locks => self.close(&shard).and_then(|()| attempt()),
+            outcome => outcome,
+        }
+    }
+
+    fn take(&self, number: u64) -> Arc<Shard> {
+        loop {
+            let (mut table, now) = (self.table.lock(), Instant::now());
+            if table.len() < MOST_OPEN || table.contains_key(&number) {
+                let entry =
+                    table.entry(number).or_insert_with(|| Entry { shard: Arc::default(), opened: now, used: now });
+                entry.used = now;
+                return Arc::clone(&entry.shard);
+            }
+            let oldest = table.values().map(|it| it.used).min();
+            drop(table);
+            _ = self.close_if(|it| Some(it.used) == oldest);
+        }
+    }
+
+    /// A power cut can keep the entry in a brick's index and lose its counter. Without lockstep, GlusterFS's healer would
+    /// then drop the entry. So a sync sets and stores the counter before the first write.
+    fn mark(&self, shard: &Shard, file: &File) -> Result<()> {
+        let mut is_dirty = shard.is_dirty.lock();
+        if !*is_dirty && self.settings.guard == Guard::Locks {
+            file.sync_all()?;
+        }
+        *is_dirty = true;
+        Ok(())
+    }
+
+    fn open(&self, number: u64) -> Result<File> {
+        // With direct I/O, a brick reports a failed write at once, and not to whichever sync comes first.
+        let file = files::open(format!("{}{number}", self.settings.prefix), OFlags::RDWR | OFlags::DIRECT)?;
+        if self.settings.guard == Guard::Locks {
+            flock(&file, FlockOperation::LockShared)?;
+        }
+        Ok(file)
+    }
+
+    fn sync(&self, shard: &Shard, file: Option<&File>) -> Result<()> {
+        let Some(file) = file.filter(|_| shard.is_unsynced.swap(false, SeqCst)) else { return Ok(()) };
+        file.sync_data().at("sync").inspect_err(|error| self.note_loss(error))
+    }
+
+    /// A second sync could succeed although the writes are lost. So a failure lasts.
+    fn note_loss(&self, error: &Error) {
+        self.has_lost_writes.store(true, SeqCst);
+        _ = files::write(&self.settings.failure_note, error.to_string());
+    }
+
+    fn close(&self, shard: &Shard) -> Result<()> {
+        let mut slot = shard.file.write();
+        let Some(file) = slot.take() else { return Ok(()) };
+        self.sync(shard, Some(&file))?;
+        if mem::take(&mut *shard.is_dirty.lock()) {
+            client::end_changes(&file);
+        }
+        Ok(())
+    }
+
+    fn close_if(&self, is_due: impl Fn(&Entry) -> bool) -> Result<()> {
+        let due: BTreeSet<u64> = self.table.lock().iter().filter(|it| is_due(it.1)).map(|it| *it.0).collect();
+        let outcome = self.for_each(due.clone(), |shard| self.close(shard));
+        let mut table = self.table.lock();
+        for number in due {
+            let Some(entry) = table.get_mut(&number) else { continue };
+            // A request may have opened it again, or be about to.
+            if Arc::get_mut(&mut entry.shard).is_some_and(|it| it.file.get_mut().is_none()) {
+                table.remove(&number);
+            } else {
+                entry.opened = Instant::now();
+            }
+        }
+        outcome
+    }
+
+    /// Works on all of them, also after a failure. A commit has only one, and must not wait for a new thread.
+    fn for_each(&self, numbers: BTreeSet<u64>, work: impl Fn(&Shard) -> Result<()> + Sync) -> Result<()> {
+        let find = |number| Some(Arc::clone(&self.table.lock().get(&number)?.shard));
+        let shards: Vec<_> = numbers.into_iter().filter_map(find).collect();
+        if shards.len() < 2 {
+            return shards.iter().try_for_each(|it| work(it));
+        }
+        let mut result = Ok(());
+        let keep_failure = |_, outcome: Result<()>| {
+            result = result.clone().and(outcome);
+            Ok(())
+        };
+        Crew::of(PARALLEL_SYNCS, || ()).run(shards.into_iter().map(Ok), |(), it| work(it), keep_failure)?;
+        result
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_request_is_cut_at_the_end_of_a_shard() {
+        assert_eq!(pieces(0, 4096).collect::<Vec<_>>(), [(1, 0, 0..4096)]);
+        assert_eq!(pieces(SHARD_BYTES - 4096, 4096).collect::<Vec<_>>(), [(1, SHARD_BYTES - 4096, 0..4096)]);
+        assert_eq!(pieces(3 * SHARD_BYTES - 8, 24).collect::<Vec<_>>(), [(3, SHARD_BYTES - 8, 0..8), (4, 0, 8..24)]);
+    }
+}
