@@ -12,7 +12,7 @@ PAGES = FILE_MIB * MIB // PAGE
 
 
 def report(name: str, amount: int, work: Callable[[], object]) -> None:
-    # A virtual machine can have returned its free memory to its host, and then needs longer for each new page than a disk.
+    # A virtual machine may have returned its free memory to its host. New pages are then slower than a disk.
     _ = b"x" * (4 * FILE_MIB * MIB)
     del _
     began = time.monotonic()

@@ -1,4 +1,4 @@
-"""sectors.py DIRECTORY KIND FILE OFFSET: gives a file on a disk of crates/lab-disk a bad block, and empties its cache."""
+"""sectors.py DIRECTORY KIND FILE OFFSET: gives a file on a lab-disk a bad block, and empties its cache."""
 
 import fcntl
 import os

@@ -9,8 +9,9 @@ const MOUNTED: &str = "mkdir -p /mnt/files; export OCF_RESKEY_device=localhost:/
     image agent start; read -r server _ </run/bricklayer/image-data/server || :
     status() { \"$@\" >&2 && echo 0 || echo $?; }
     put() { printf %-4096s put-$1 | dd of=/mnt/files/block bs=4096 oflag=direct conv=notrunc status=none; }
-    # After two writes, the server does not take the next one for a commit.
-    settle() { put $1; put $1; flush; }
+    is_closed() { [[ -z $(find /proc/$server/fd -lname '*/.shard/*' 2>/dev/null)$(marks node01)$(marks node02) ]]; }
+    # Clearing the mark of any shard flushes the disks. After two writes, the server takes the next one for no commit.
+    settle() { await is_closed; put $1; put $1; flush; }
     flush() { sync /dev/bricklayer/data; }
     has() { cat /srv/$1/brick/.shard/* | tr -d '\\0' | grep -aoP 'put-\\K[a-z]+'; }
     is_listed() { [[ -n $(find /srv/$1/brick/.glusterfs/indices/dirty -type f ! -name 'dirty-*') ]]; }
@@ -97,7 +98,7 @@ fn an_image_grows_during_writes() {
 #[test]
 #[ignore = "needs root and GlusterFS, see README.md"]
 fn a_paused_server_syncs_and_closes_its_shards_and_holds_requests_back() {
-    let script = "put one; kill -s TSTP $server; await eval '! ls -l /proc/$server/fd | grep -q /.shard/'
-        await eval '[[ -z $(marks node01) ]]'; put two & sleep 1; has node01; kill -s CONT $server; wait $!; has node02";
+    let script = "put one; kill -s TSTP $server; await is_closed
+        put two & sleep 1; has node01; kill -s CONT $server; wait $!; has node02";
     assert_eq!(while_mounted(&with_image(), script), ["one", "two"]);
 }
