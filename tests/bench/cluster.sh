@@ -103,6 +103,12 @@ time_recovery() {
 # shellcheck disable=SC2016 # expanded on the node
 read_by() { on "$1" 'cat /proc/$(pidof glusterfsd)/io' | awk '$1 == "rchar:" { print int($2 / 2 ^ 20) }'; }
 
+# median WORD...: that of the last field, in the lines of $WORK/samples that begin with these words.
+median() {
+  awk -v key="$* " 'index($0, key) == 1 { print $NF }' "$WORK/samples" | sort -g |
+    awk '{ all[NR] = $1 } END { print (all[int((NR + 1) / 2)] + all[int(NR / 2) + 1]) / 2 }'
+}
+
 declare -A results
 rows=() column=''
 

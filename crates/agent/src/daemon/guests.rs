@@ -9,8 +9,7 @@ use crate::notes::{Note, Notes};
 use crate::system::processes::Process;
 
 pub fn has_guest(notes: &Notes) -> bool {
-    let runs = |(id, start): (&str, &str)| Some(Process(id.parse().ok()?).started_at()? == start.parse::<u64>().ok()?);
-    notes.read(Note::Guests).lines().filter_map(|it| it.split_once(' ')).any(|it| runs(it) == Some(true))
+    notes.read(Note::Guests).lines().any(|it| Process::with_identity(it).is_some())
 }
 
 /// A guest delays the end of a resync. If the peer is off, it counts as a client that waits for permission, until the

@@ -38,7 +38,7 @@ fn read_record(volume: &str) -> Result<Option<Record>> {
 
 /// No resync ends while this process runs.
 pub fn add_guest(volume: &str, guest: Process) -> Result<()> {
-    let line = format!("{guest} {}\n", guest.started_at().ok_or(Errno::NOENT)?);
+    let line = guest.identity().ok_or(Errno::NOENT)? + "\n";
     let path = Notes::of(volume).path(Note::Guests);
     OpenOptions::new().append(true).create(true).open(&path).and_then(|mut it| it.write_all(line.as_bytes())).at(path)
 }

@@ -82,6 +82,17 @@ impl Process {
         self.field(19)?.parse().ok()
     }
 
+    /// `ID START`, which no later process has.
+    pub fn identity(self) -> Option<String> {
+        Some(format!("{self} {}", self.started_at()?))
+    }
+
+    /// `None` if that process is gone.
+    pub fn with_identity(text: &str) -> Option<Self> {
+        let process = Self(text.split_once(' ')?.0.parse().ok()?);
+        (process.identity()? == text).then_some(process)
+    }
+
     pub fn pid(self) -> Result<Pid> {
         Ok(self.0.try_into().ok().and_then(Pid::from_raw).ok_or(rustix::io::Errno::SRCH)?)
     }

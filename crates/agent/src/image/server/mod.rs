@@ -76,7 +76,7 @@ impl Server {
         drop(command);
         let process = Process(child.id());
         leave(child);
-        files::write(note(places), format!("{process} {}", process.started_at().unwrap_or_default()))?;
+        files::write(note(places), process.identity().unwrap_or_default())?;
         let (name, flags) = (format!("{FILE_PREFIX}-{}", places.volume), OFlags::RDWR | OFlags::CLOEXEC);
         Ok(openat(mount, &name, flags | OFlags::DIRECT, Mode::empty()).at(name)?.into())
     }
@@ -88,11 +88,8 @@ impl Server {
 
     /// `None` if it has ended.
     pub fn of(places: &Places) -> Option<Self> {
-        let note = files::read_text(note(places));
-        let (process, started_at) = note.split_once(' ')?;
-        let process = Process(process.parse().ok()?);
-        (process.started_at() == started_at.parse().ok() && process.state().is_some_and(|it| it != 'Z'))
-            .then_some(Self(process))
+        let process = Process::with_identity(&files::read_text(note(places)))?;
+        process.state().is_some_and(|it| it != 'Z').then_some(Self(process))
     }
 
     /// Makes it hold back new requests and close its shards, until it gets `SIGCONT`.
