@@ -75,6 +75,8 @@ pub enum Note {
     Stuck,
     /// A change may have reached only one brick, without a mark.
     Suspect,
+    /// Both replicas have each write that the client has synced. The server of an image relies on it.
+    Together,
     /// [`Self::Untouched`], while a start is under way.
     Trial,
     /// The defects that wait for the user, and why.
@@ -96,7 +98,7 @@ words!(Note: AcceptGaps "accept-gaps", Accepted "accepted", Answer "answer", Beh
     Names "names", Pid "pid", Problem "problem", Progress "progress", Reason "reason", Refused "refused",
     Request "request", Silenced "silenced", Slow "slow",
     Starting "starting", State "state", Stopped "stopped", Stuck "stuck", Suspect "suspect",
-    Trial "trial", Undecided "undecided", Uninspected "uninspected", Unmounted "unmounted", Unrepaired "unrepaired",
+    Together "together", Trial "trial", Undecided "undecided", Uninspected "uninspected", Unmounted "unmounted", Unrepaired "unrepaired",
     Untouched "untouched", Watcher "watcher");
 
 /// The folder of one volume.
@@ -110,6 +112,15 @@ impl Notes {
 
     pub fn path(&self, name: impl Display) -> PathBuf {
         self.0.join(name.to_string())
+    }
+
+    /// The folder of the service's image.
+    pub fn of_image(&self) -> PathBuf {
+        self.0.with_file_name(self.0.file_name().unwrap_or_default().to_string_lossy().replacen(
+            "lockstep-",
+            "image-",
+            1,
+        ))
     }
 
     pub fn has(&self, note: Note) -> bool {

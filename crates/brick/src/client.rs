@@ -1,6 +1,7 @@
 //! The requests about one file.
 
 use std::cell::RefCell;
+use std::ops::Range;
 
 use md5::Md5;
 use rustix::fs::{FileType, OFlags, makedev};
@@ -48,6 +49,7 @@ pub(crate) enum Op {
     Readdirp = 40,
     Releasedir = 42,
     Fallocate = 44,
+    Zerofill = 46,
     Seek = 48,
 }
 
@@ -307,6 +309,11 @@ impl Brick {
     pub fn allocate(&self, file: Uuid, size: u64) -> Result<()> {
         let arguments = encode().u64(ANONYMOUS).u32(0).u64(0).u64(size);
         unless(&[Errno::OPNOTSUPP], self.change(Op::Fallocate, file, &arguments)).map(drop)
+    }
+
+    /// Turns a range into reserved space, or else writes zeros.
+    pub fn zero(&self, file: Uuid, range: &Range<u64>) -> Result<()> {
+        self.change(Op::Zerofill, file, &encode().u64(ANONYMOUS).u64(range.start).u64(range.end - range.start))
     }
 
     pub fn set_status(&self, like: &File, fields: Fields) -> Result<()> {

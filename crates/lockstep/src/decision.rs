@@ -104,10 +104,10 @@ impl Facts {
     fn compares(&self) -> Compares {
         if self.blamed || !(self.unclean || self.peer_unclean) {
             Compares::Nothing
-        } else if self.checkpoint == Checkpoint::Common && self.steady {
-            Compares::Changes
         } else if self.indexed && self.peer_indexed {
             Compares::Others
+        } else if self.checkpoint == Checkpoint::Common && self.steady {
+            Compares::Changes
         } else {
             Compares::All
         }

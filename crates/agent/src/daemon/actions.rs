@@ -64,7 +64,7 @@ impl<H: Host> Node<H> {
             Action::Claim => self.hand_to(self.replica().cloned(), next_epoch, facts),
             Action::Begin => self.write_record(facts.peer_epoch + 1, Holder::Both, None, facts.client),
             Action::Release => {
-                self.end_resync().and_then(|()| self.write_record(facts.epoch + 1, Holder::Both, None, facts.client))
+                self.adopt(Record { epoch: facts.epoch + 1, holder: Holder::Both, since: self.host.unix_time() }, facts)
             }
             Action::Adopt => self.adopt(now.report()?.record.clone(), facts),
             Action::Reopen => self.reopen(facts),
@@ -114,7 +114,14 @@ impl<H: Host> Node<H> {
         if holder == Holder::Both {
             self.end_resync()?;
         }
-        self.write_record(epoch, holder, Some(since), facts.client)
+        self.write_record(epoch, holder, Some(since), facts.client)?;
+        self.note_together(facts)
+    }
+
+    /// Each new record removes the note first. No mark may be older than the list of the image's server.
+    fn note_together(&self, facts: &Facts) -> Result<()> {
+        let is_together = self.record.holder == Holder::Both && !facts.blames;
+        if is_together { self.notes.set(Note::Together) } else { self.notes.remove(&[Note::Together]) }
     }
 
     fn reopen(&mut self, facts: &Facts) -> Result<()> {
@@ -167,6 +174,7 @@ impl<H: Host> Node<H> {
         } else {
             self.reset(now.facts.current)?;
         }
+        self.note_together(&now.facts)?;
         self.notes.remove(&[Note::Trial])?;
         self.notes.rename(Note::Untouched, Note::Trial)?;
         self.host.apply(Effect::Permit(&now.request))

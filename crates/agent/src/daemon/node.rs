@@ -96,6 +96,7 @@ impl<H: Host> Node<H> {
         self.host.apply(Effect::StopWorkers)?;
         self.state.step = Step::Start;
         self.save_state()?;
+        self.notes.remove(&[Note::Together])?;
         let mut record = Record { epoch, holder, since: self.record.since };
         if record.holder != self.record.holder {
             record.since = since.unwrap_or_else(|| self.host.unix_time());
@@ -120,6 +121,7 @@ impl<H: Host> Node<H> {
         self.forget_indexed()?;
         self.forget_unmountable()?;
         self.save_state()?;
+        self.notes.remove(&[Note::Together])?;
         self.host.apply(Effect::Remove(StoredFile::Record))?;
         self.record = Record::default();
         let replica = ReplicaId { node: self.setup.node.clone(), id: format!("{:08x}", Uuid::new_v4().as_fields().0) };

@@ -13,6 +13,7 @@ use super::places::Places;
 use crate::error::{NO_SUCH_PATH, Outcome, Result, fail};
 use crate::layout::header::Claim;
 use crate::layout::{SHARD_BYTES, SHARDS};
+use crate::notes::{Note, Notes};
 use crate::system::commands::{Run, command};
 use crate::system::crew::Crew;
 use crate::system::files::{self, Pages};
@@ -70,6 +71,8 @@ fn written_pieces(bricks: &[Brick], shard: Uuid) -> Result<Vec<u64>> {
 /// Its last writes can be on only some bricks. A later heal may choose either version, also after the file system has
 /// replayed its log from the other one. One of two replicas needs nothing, because lockstep copies only from it.
 pub fn settle_replicas(places: &Places) -> Result<()> {
+    // The list of the next server lacks those writes.
+    Notes::of(&places.volume).remove(&[Note::Together])?;
     let connected = connected_bricks(places)?;
     if (brick_clients(places)?.len(), connected.len()) == (2, 1) {
         return Ok(());

@@ -66,7 +66,7 @@ pub fn take_image(places: &Places, holder: Holder<'_>, guard: Guard) -> Result<F
 
 pub fn mount_files(places: &Places, root: &Path, wsync: bool) -> Result<()> {
     // The kernel may still have the file system from before a failed unmount.
-    let mut options = if wsync { "nouuid,wsync" } else { "nouuid" }.to_owned();
+    let mut options = if wsync { "nouuid,discard,wsync" } else { "nouuid,discard" }.to_owned();
     // With this context, the service needs the same permissions as on a plain volume.
     if Path::new("/sys/fs/selinux/enforce").exists() {
         options += ",context=system_u:object_r:fusefs_t:s0";

@@ -68,8 +68,6 @@ pub fn is_attached(places: &Places) -> Result<bool> {
 pub fn tune(places: &Places) -> Result<()> {
     let Some(folder) = settings_of(places)? else { fail!("the image on volume {} is not attached", places.volume) };
     let set = |name: &str, value: &str| files::write(folder.join(name), value);
-    // The server frees no space, because the bricks must keep it reserved.
-    set("queue/discard_max_bytes", "0")?;
     set("queue/read_ahead_kb", "4096")?;
     let threshold = |line: &str| line.strip_prefix("nr_dirty_threshold ")?.parse::<usize>().ok();
     let Some(pages) = read("/proc/vmstat")?.lines().find_map(threshold) else {

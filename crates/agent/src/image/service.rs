@@ -1,7 +1,8 @@
 //! The actions of the resource agent, and the same for a person who works without Pacemaker.
 
 use std::path::PathBuf;
-use std::{env, fs};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::{env, fs, thread};
 
 use rustix::io::Errno;
 
@@ -17,6 +18,7 @@ use crate::daemon::VolumeMount;
 use crate::error::{Outcome, Result, fail};
 use crate::layout::header::{Claimant, ImageState};
 use crate::notes::{Note, Notes};
+use crate::system::time::seconds;
 use crate::system::{calls, files, log, mounts, processes};
 
 const NOT_RUNNING: u8 = 7;
@@ -118,6 +120,7 @@ impl ServiceMount {
         if self.is_by_hand() {
             fail!("the image was mounted on {root} without Pacemaker");
         }
+        Server::kill_if_hung(&self.places);
         if has_failed_so_far(&self.places)? {
             fail!("the file system on {root} has had an I/O error");
         }
@@ -139,6 +142,7 @@ impl ServiceMount {
     /// All of a stop, except for that of lockstep.
     fn take_down(&self) -> Result<()> {
         let (places, notes) = (&self.places, Notes::of(&self.places.volume));
+        let _watch = watch_server(places.clone());
         sync_in_the_end(places)?;
         let is_unmounted = unmount_files(places)?;
         // The server can also have failed during the unmount.
@@ -176,6 +180,17 @@ impl ServiceMount {
         }
         end_claim(&self.places, has_failed)
     }
+}
+
+/// Each step of a stop can wait for the server. The watch ends when the result is dropped.
+fn watch_server(places: Places) -> mpsc::Sender<()> {
+    let (watch, has_ended) = mpsc::channel();
+    thread::spawn(move || {
+        while has_ended.recv_timeout(seconds(1)) == Err(RecvTimeoutError::Timeout) {
+            Server::kill_if_hung(&places);
+        }
+    });
+    watch
 }
 
 /// The kernel needs the client to free memory. So it must not make the client wait for that, or kill it.

@@ -160,8 +160,12 @@ fn compare_entry(replica: &Replica, stale: &Entry, is_covered: bool, scope: &Sco
     }
     if own.size == 0 || Index::Blamed.counters(replica, &inode.path)?.data != 0 {
         progress.advance(own.size);
+        // Otherwise, the healer might copy only the blocks that the server has changed.
+        if own.digest == USED_SHARD {
+            blame(marks::CONTENTS)?;
+        }
     } else if !contents::are_equal(replica, own.id, own.size, progress)? {
-        blame(Counters::DATA)?;
+        blame(marks::CONTENTS)?;
     }
     Ok(())
 }

@@ -3,12 +3,15 @@
 //! A client would read such a gap as zeros, and a resync would delete the shard from the other replica too.
 
 use std::collections::HashSet;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
+
+use rustix::fs::OFlags;
 
 use super::replica::Replica;
 use crate::error::{Result, fail};
 use crate::layout::key_blocks::find_damage;
-use crate::layout::{DEAD_BLOCKS, DISK, FOLDER, Image, SHARD_BYTES, SHARDS, require_id};
+use crate::layout::{DEAD_BLOCKS, DISK, FOLDER, Image, SHARD_BYTES, SHARDS, blanks, require_id};
 use crate::notes::{Defect, Note, Notes};
 use crate::system::files;
 
@@ -42,8 +45,22 @@ pub fn inspect(root: &Path, notes: &Notes, is_thorough: bool) -> Result<()> {
     } else if has_gaps(root, is_thorough)? {
         notes.defects().add(Defect::Gaps)?;
     }
+    if is_thorough {
+        _ = reserve_holes(root);
+    }
     if files::entries(root.join(DEAD_BLOCKS))?.next().is_some() {
         notes.defects().add(Defect::Dead)?;
+    }
+    Ok(())
+}
+
+/// The server of an image frees discarded blocks for a moment. Reserving them again changes no contents.
+fn reserve_holes(root: &Path) -> Result<()> {
+    for name in Image::of_brick(root)?.into_iter().flat_map(Image::shards) {
+        let path = root.join(SHARDS).join(name);
+        if files::status(&path)?.is_some_and(|it| it.len() == SHARD_BYTES && it.blocks() * 512 < SHARD_BYTES) {
+            blanks::reserve(&files::open(path, OFlags::WRONLY)?, 0, SHARD_BYTES)?;
+        }
     }
     Ok(())
 }

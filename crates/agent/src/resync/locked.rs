@@ -4,6 +4,7 @@
 //! sector for a complete one, and then clears the mark. So it gets only the marks that appear later.
 
 use std::io::Write;
+use std::os::unix::fs::MetadataExt;
 use std::os::unix::process::CommandExt;
 
 use brick::volfile::{CLIENT, Graph, REPLICATE, Translator};
@@ -16,6 +17,7 @@ use super::marks::{self, Index, Mark};
 use super::progress::{FILE_COST, Progress};
 use super::replica::Replica;
 use crate::error::{Kind, Outcome, Result};
+use crate::image::server::socket::{self, Answer};
 use crate::notes::{Note, Notes};
 use crate::system::commands::command;
 use crate::system::crew::Crew;
@@ -29,6 +31,8 @@ const GLUSTER_HEALER_SECONDS: u32 = 120;
 pub fn heal(replica: &Replica, log: &str) -> Result<()> {
     let mut marks = Index::Blamed.marks(replica)?.collect::<Result<Vec<_>>>()?;
     marks.retain(|it| it.counters.data > 0 && it.file.status.is_file());
+    // The order on the disk.
+    marks.sort_by_key(|it| it.file.status.ino());
     let progress =
         Progress::new(&replica.notes, "healing", marks.iter().map(|it| FILE_COST + it.file.status.len()).sum());
     let work = |own: &Replica, mark: &Mark| heal_file(own, mark, &progress, log);
@@ -44,8 +48,21 @@ pub fn heal(replica: &Replica, log: &str) -> Result<()> {
     result.and(first_failure.map_or(Ok(()), Err))
 }
 
-fn heal_file(replica: &Replica, Mark { file, counters }: &Mark, progress: &Progress, log: &str) -> Result<()> {
-    contents::copy(replica, file.id, progress, true)?;
+/// The blocks of a shard that the server of the image has changed, if they explain all of its mark. The server lists a
+/// block before it writes it, so the list must be younger than the mark.
+fn listed_blocks(replica: &Replica, Mark { file, counters }: &Mark) -> Result<Answer> {
+    let shard = replica.shard_name(&file.status)?.filter(|_| counters.data < marks::CONTENTS.data);
+    Ok(shard.and_then(|it| socket::ask(&replica.notes.of_image(), it).ok()?))
+}
+
+fn heal_file(replica: &Replica, mark: &Mark, progress: &Progress, log: &str) -> Result<()> {
+    let Mark { file, counters } = mark;
+    if let Some(blocks) = listed_blocks(replica, mark)? {
+        contents::copy_blocks(replica, file.id, &blocks)?;
+        progress.advance(file.status.len());
+    } else {
+        contents::copy(replica, file.id, progress, true)?;
+    }
     if !replica.is_shard(&file.status)? {
         let _lock = replica.lock_data(file.id)?;
         replica.peer.set_status(&replica.own.get_id(file.id)?, Fields::Times)?;

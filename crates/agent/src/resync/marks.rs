@@ -18,6 +18,9 @@ use crate::system::{files, time};
 
 /// The client clears a dirty mark a second after the last write.
 const LEFTOVER_SECONDS: i64 = 30;
+/// The blame for contents that may differ anywhere. A client counts in steps of one, so a lower counter shows that the
+/// marks of a shard are only its own.
+pub const CONTENTS: Counters = Counters { data: 1 << 12, ..Counters::ZERO };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Index {
@@ -82,12 +85,18 @@ pub struct Mark {
 }
 
 pub fn everything(kind: FileType) -> Counters {
-    Counters { data: (kind.is_file() || kind.is_dir()).into(), metadata: 1, names: kind.is_dir().into() }
+    let data = if kind.is_file() { CONTENTS.data } else { kind.is_dir().into() };
+    Counters { data, metadata: 1, names: kind.is_dir().into() }
 }
 
 /// Only the contents of a shard matter.
 pub fn all_of(replica: &Replica, status: &Metadata) -> Result<Counters> {
-    Ok(if replica.is_shard(status)? { Counters::DATA } else { everything(FileType::from_raw_mode(status.mode())) })
+    Ok(if replica.is_shard(status)? { CONTENTS } else { everything(FileType::from_raw_mode(status.mode())) })
+}
+
+/// What a mark in this index turns into. Only a client makes a shard dirty.
+fn blame_for(replica: &Replica, index: Index, status: &Metadata) -> Result<Counters> {
+    if index == Index::Dirty && replica.is_shard(status)? { Ok(Counters::DATA) } else { all_of(replica, status) }
 }
 
 pub fn blame(replica: &Replica, file: Uuid, counters: Counters) -> Result<()> {
@@ -112,14 +121,15 @@ pub fn add_to_indices(replica: &Replica, inode: &Inode) -> Result<()> {
 }
 
 pub fn restore_blame(replica: &Replica) -> Result<()> {
-    let restore =
-        |mark: Mark| if mark.counters.is_set() { Ok(()) } else { blame(replica, mark.file.id, Counters::DATA) };
+    let restore = |mark: Mark| if mark.counters.is_set() { Ok(()) } else { blame(replica, mark.file.id, CONTENTS) };
     Index::Blamed.visit_unsettled(replica, restore)
 }
 
 /// A file is only dirty, and not blamed, until a second after its last write, or for good if its client fails.
 pub fn blame_dirty(replica: &Replica) -> Result<()> {
-    Index::Dirty.visit_unsettled(replica, |mark| blame(replica, mark.file.id, all_of(replica, &mark.file.status)?))
+    Index::Dirty.visit_unsettled(replica, |mark| {
+        blame(replica, mark.file.id, blame_for(replica, Index::Dirty, &mark.file.status)?)
+    })
 }
 
 /// Only while no client changes the brick, because its counters would go below zero.
@@ -131,7 +141,7 @@ pub fn clear_dirty(replica: &Replica) -> Result<()> {
 pub fn hand_over(replica: &Replica, index: Index) -> Result<()> {
     index.visit_unsettled(replica, |Mark { file, counters }| {
         if file.id != replica.parking {
-            replica.peer.add_to_mark(file.id, &replica.own.blame_key(), all_of(replica, &file.status)?)?;
+            replica.peer.add_to_mark(file.id, &replica.own.blame_key(), blame_for(replica, index, &file.status)?)?;
         }
         if replica.is_shard(&file.status)? && replica.peer.find_id(file.id)?.is_some() {
             replica.peer.sync(file.id)?;
@@ -158,7 +168,7 @@ pub fn request_image(replica: &Replica) -> Result<()> {
     let shards = files::entries(replica.root.join(SHARDS))?.map(|it| Ok(it?.path()));
     for path in shards.chain([Result::Ok(replica.root.join(DISK))]) {
         if let Some(file) = id_of(&path?)? {
-            replica.peer.add_to_mark(file, &replica.own.blame_key(), Counters::DATA)?;
+            replica.peer.add_to_mark(file, &replica.own.blame_key(), CONTENTS)?;
         }
     }
     Ok(())

@@ -277,7 +277,7 @@ impl FileRepair<'_> {
 
 /// Only the node that has mounted the image changes its header, and that node keeps a copy beside the notes.
 fn header_of_service(notes: &Notes) -> Option<Vec<u8>> {
-    let run = notes.0.with_file_name(notes.0.file_name()?.to_str()?.replacen("lockstep-", "image-", 1));
+    let run = notes.of_image();
     let (claim, header) = (fs::read_to_string(run.join("claim")).ok()?, fs::read_to_string(run.join("header")).ok()?);
     (!claim.is_empty() && header.contains(&claim) && header.len() == PAGE).then(|| header.into_bytes())
 }

@@ -1,6 +1,6 @@
 //! One brick of this node, as it is on the disk, and its counterpart on the other node.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fs::{self, Metadata};
 use std::os::unix::fs::{DirEntryExt, MetadataExt};
 use std::path::{Path, PathBuf};
@@ -43,8 +43,8 @@ pub struct Replica {
     pub parking_name: Name,
     pub notes: Notes,
     processes: Vec<Process>,
-    /// The inodes of the shards. One that is added later counts as an ordinary file, which only takes longer.
-    shards: Arc<OnceLock<Result<HashSet<u64>>>>,
+    /// The names of the shards, by their inodes. One that is added later counts as an ordinary file, which only takes longer.
+    shards: Arc<OnceLock<Result<HashMap<u64, String>>>>,
     key_blocks: Arc<OnceLock<BTreeMap<u64, Vec<KeyBlock>>>>,
 }
 
@@ -89,11 +89,16 @@ impl Replica {
     }
 
     pub fn is_shard(&self, status: &Metadata) -> Result<bool> {
+        Ok(self.shard_name(status)?.is_some())
+    }
+
+    pub fn shard_name(&self, status: &Metadata) -> Result<Option<&str>> {
+        let pair = |entry: fs::DirEntry| (entry.ino(), entry.file_name().to_string_lossy().into_owned());
         let list = || {
             let has_image = self.root.join(FOLDER).is_dir();
-            files::entries(self.root.join(SHARDS))?.filter(|_| has_image).map(|it| Ok(it?.ino())).collect()
+            files::entries(self.root.join(SHARDS))?.filter(|_| has_image).map(|it| it.map(pair)).collect()
         };
-        Ok(self.shards.get_or_init(list).as_ref().map_err(Clone::clone)?.contains(&status.ino()))
+        Ok(self.shards.get_or_init(list).as_ref().map_err(Clone::clone)?.get(&status.ino()).map(String::as_str))
     }
 
     pub fn key_blocks_in(&self, status: &Metadata) -> &[KeyBlock] {

@@ -1,6 +1,6 @@
 //! Frees space on a stale brick that is too full for a resync.
 
-use brick::{Counters, ROOT};
+use brick::ROOT;
 
 use super::marks;
 use super::replica::Replica;
@@ -22,7 +22,7 @@ pub fn trim(replica: &Replica) -> Result<()> {
             match replica.locate(file.id)? {
                 None => replica.peer.unlink(&name)?,
                 Some(own) if file.kind().is_file() && own.status.len() < file.size => {
-                    marks::blame(replica, file.id, Counters::DATA)?;
+                    marks::blame(replica, file.id, marks::CONTENTS)?;
                     replica.peer.truncate(file.id, own.status.len())?;
                 }
                 Some(_) => {}

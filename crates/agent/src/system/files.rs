@@ -3,6 +3,7 @@
 use std::ffi::OsStr;
 use std::fs::{self, File, Metadata, Permissions};
 use std::io::Write;
+use std::ops::Range;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::path::{Path, PathBuf};
@@ -135,6 +136,19 @@ fn read_sized(read: impl Fn(&mut [u8]) -> rustix::io::Result<usize>) -> rustix::
 pub fn next_data(file: &File, offset: u64) -> u64 {
     calls::seek(file, SeekFrom::Data(offset))
         .unwrap_or_else(|errno| if errno == Errno::NXIO { u64::MAX } else { offset })
+}
+
+/// Cuts a range into the parts that may have been written, and the holes or reserved parts, for which the flag is false.
+pub fn extents(file: &File, range: &Range<u64>) -> Vec<(Range<u64>, bool)> {
+    let (mut parts, mut start) = (Vec::new(), range.start);
+    while start < range.end {
+        let data = next_data(file, start);
+        let hole = || calls::seek(file, SeekFrom::Hole(start)).ok().filter(|it| *it > start).unwrap_or(range.end);
+        let end = range.end.min(if data > start { data } else { hole() });
+        parts.push((start..end, data == start));
+        start = end;
+    }
+    parts
 }
 
 /// It stops short only at the end of the file. One read would also stop before a bad sector.

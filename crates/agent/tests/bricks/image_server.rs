@@ -4,12 +4,13 @@ use crate::harness::Pair;
 use crate::images::{SIZE, in_image};
 
 /// `put` overwrites a block without a flush, and `has` finds that block on a brick.
-const MOUNTED: &str = "mkdir -p /mnt/files; export OCF_RESKEY_device=localhost:/data OCF_RESKEY_directory=/mnt/files
+pub const MOUNTED: &str = "mkdir -p /mnt/files; export OCF_RESKEY_device=localhost:/data OCF_RESKEY_directory=/mnt/files
     trap 'kill -s CONT $server 2>/dev/null || :; image agent stop' EXIT
     image agent start; read -r server _ </run/bricklayer/image-data/server || :
     status() { \"$@\" >&2 && echo 0 || echo $?; }
     put() { printf %-4096s put-$1 | dd of=/mnt/files/block bs=4096 oflag=direct conv=notrunc status=none; }
-    is_closed() { [[ -z $(find /proc/$server/fd -lname '*/.shard/*' 2>/dev/null)$(marks node01)$(marks node02) ]]; }
+    has_no_shards() { [[ -z $(find /proc/$server/fd -lname '*/.shard/*' 2>/dev/null) ]]; }
+    is_closed() { has_no_shards && [[ -z $(marks node01)$(marks node02) ]]; }
     # Clearing the mark of any shard flushes the disks. After two writes, the server takes the next one for no commit.
     settle() { await is_closed; put $1; put $1; flush; }
     flush() { sync /dev/bricklayer/data; }
@@ -82,6 +83,19 @@ fn a_killed_server_is_noticed_and_loses_nothing_that_was_synced() {
     assert_eq!(while_mounted(&pair, script), ["1", "0"]);
     assert_eq!(in_image(&pair, "cat file"), "synced");
     pair.assert_both_have(&pair.manifest("node01"));
+}
+
+#[test]
+#[ignore = "needs root and GlusterFS, see README.md"]
+fn a_hung_server_is_killed_by_a_monitor_and_by_a_stop() {
+    let pair = crate::images::with_image();
+    for (action, status) in [("monitor", "1"), ("stop", "0")] {
+        let script = format!(
+            "echo {action} >/mnt/files/file; sync /mnt/files/file; kill -s STOP $server; status image agent {action}"
+        );
+        assert_eq!(while_mounted(&pair, &script), [status]);
+        assert_eq!(in_image(&pair, "cat file"), action);
+    }
 }
 
 #[test]

@@ -3,6 +3,7 @@
 
 mod bad_sectors;
 mod harness;
+mod image_changes;
 mod image_commands;
 mod image_server;
 mod images;

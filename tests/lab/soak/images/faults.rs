@@ -30,7 +30,7 @@ fn stalls_resyncs_and_a_growth_only_pause_the_service() {
     survive(&cluster, Fault::LinkDown("storage"), (standby, active));
     lab.apply(&lab.spec_from(IMAGE_SPEC, &[("size: 1GiB", "size: 1536MiB")])).exits(0);
     assert!(lab.sh(active, SIZE).parse::<u32>().unwrap() > 1400);
-    lab.sh(active, "fstrim /gldata00 2>&1 | grep 'not supported'");
+    lab.sh(active, "fstrim /gldata00");
     survive(&cluster, Fault::PowerCut, (standby, active));
     survive(&cluster, Fault::BrickDies, (active, standby));
     // Both bricks have now forgotten the lock.

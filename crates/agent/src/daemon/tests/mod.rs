@@ -205,6 +205,20 @@ fn a_node_is_untouched_only_from_a_record_with_both_replicas_until_it_may_write(
 }
 
 #[test]
+fn the_server_of_an_image_may_forget_its_changes_only_while_both_replicas_get_them() {
+    let mut given = Given::new(Action::Grant, |_| {});
+    let mut is_noted_after = |action, blames| {
+        (given.decision.action, given.now.facts.blames) = (Some(action), blames);
+        given.act().unwrap();
+        given.node.notes.has(Note::Together)
+    };
+    let steps = [(Action::Grant, false), (Action::Grant, true), (Action::Grant, false), (Action::Claim, false)];
+    assert_eq!(steps.map(|it| is_noted_after(it.0, it.1)), [true, false, true, false]);
+    let steps = [Action::GoAlone, Action::Grant, Action::Seal, Action::Release, Action::Renew];
+    assert_eq!(steps.map(|it| is_noted_after(it, false)), [false, false, false, true, false]);
+}
+
+#[test]
 fn older_data_is_accepted_only_for_the_defects_that_wait() {
     let given = Given::new(Action::Trust, |_| {});
     let (notes, read) = (&given.node.notes, Defect::Read(uuid::Uuid::max()));

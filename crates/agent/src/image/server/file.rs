@@ -7,8 +7,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use fuser::{
-    Errno, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation, INodeNo, KernelConfig, LockOwner,
-    Notifier, OpenFlags, ReplyAttr, ReplyData, ReplyEmpty, ReplyEntry, ReplyOpen, ReplyWrite, Request, WriteFlags,
+    Errno, FallocateFlags, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation, INodeNo, KernelConfig,
+    LockOwner, Notifier, OpenFlags, ReplyAttr, ReplyData, ReplyEmpty, ReplyEntry, ReplyOpen, ReplyWrite, Request,
+    WriteFlags,
 };
 use parking_lot::Mutex;
 
@@ -163,6 +164,26 @@ impl Filesystem for ImageFile {
         }
         if let Some(way) = way {
             self.commits.lock().note_time(way, began.elapsed());
+        }
+    }
+
+    /// This is how a loop device discards. It would ask the same to zero a range, but XFS never needs that.
+    fn fallocate(
+        &self,
+        _: &Request,
+        _: INodeNo,
+        _: FileHandle,
+        offset: u64,
+        length: u64,
+        mode: FallocateFlags,
+        reply: ReplyEmpty,
+    ) {
+        match usize::try_from(length) {
+            Ok(length) if mode.contains(FallocateFlags::FALLOC_FL_PUNCH_HOLE) => {
+                self.shards.discard(offset, length);
+                reply.ok();
+            }
+            _ => reply.error(Errno::EOPNOTSUPP),
         }
     }
 

@@ -3,9 +3,13 @@
 //! The file is on a FUSE mount that has no mount point. So the kernel ends the mount, and with it the server, when the
 //! loop device lets go of the file.
 
+mod blocks;
+mod changes;
 mod commits;
+mod discards;
 mod file;
 mod shards;
+pub mod socket;
 
 use std::fs::File;
 use std::io;
@@ -27,6 +31,7 @@ use signal_hook::consts::{SIGCONT, SIGTSTP, SIGUSR1};
 use signal_hook::flag::register_usize;
 use signal_hook::iterator::Signals;
 
+use self::changes::Changes;
 use self::commits::Commits;
 use self::file::{FileSize, ImageFile};
 use self::shards::{Settings, Shards};
@@ -34,10 +39,11 @@ use super::client;
 use super::places::Places;
 use crate::error::{Outcome, Result};
 use crate::layout::SHARDS;
+use crate::notes::{Note, Notes};
 use crate::system::commands::{leave, own_program};
 use crate::system::processes::Process;
 use crate::system::time::{seconds, within};
-use crate::system::{calls, files};
+use crate::system::{calls, files, log};
 
 /// The hidden command that runs [`serve`].
 pub const COMMAND: &str = "serve";
@@ -107,6 +113,16 @@ impl Server {
         within(seconds(20), || Self::of(places).is_none());
     }
 
+    /// Programs that wait for a hung server cannot be stopped. Its end makes their requests fail.
+    pub fn kill_if_hung(places: &Places) {
+        let Some(server) = Self::of(places) else { return };
+        if socket::ask(&places.run, "").is_err_and(|it| it.kind() == io::ErrorKind::WouldBlock) {
+            log!("the server of the image on volume {} hangs, and is killed", places.volume);
+            _ = files::write(places.failure_note(), "the server hangs");
+            _ = server.0.signal(Signal::KILL);
+        }
+    }
+
     /// A file system that the kernel still has can then no longer write.
     pub fn kill(places: &Places) {
         _ = Self::of(places).map(|it| it.0.signal(Signal::KILL));
@@ -144,9 +160,12 @@ pub fn serve(volume: &str, image: &str, guard: Guard, run: &str) -> Result<()> {
 
     let places = Places { run: run.into(), ..Places::of_service(volume) };
     let (prefix, failure_note) = (format!("{image}."), places.failure_note());
-    let shards = Arc::new(Shards::new(Settings { prefix, guard, failure_note, is_paused }));
-    let closer = Arc::clone(&shards);
+    let changes = Changes::new(Notes::of(volume).path(Note::Together));
+    let shards = Arc::new(Shards::new(Settings { prefix, guard, failure_note, is_paused }, changes));
+    let ([closer, releaser, lister], listener) = ([(); 3].map(|()| Arc::clone(&shards)), socket::listen(&places.run)?);
     thread::spawn(move || closer.keep_closing());
+    thread::spawn(move || releaser.keep_releasing());
+    thread::spawn(move || socket::keep_answering(&listener, |shard| lister.changes_of(shard)));
 
     let commits = Commits::for_volume(&files::read_text(volfile::path_of(volume).with_file_name("info")));
     let mut config = Config::default();

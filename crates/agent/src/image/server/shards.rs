@@ -4,22 +4,24 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
-use std::ops::Range;
+use std::mem;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
-use std::{iter, mem};
 
 use parking_lot::{Mutex, RwLock, RwLockWriteGuard};
-use rustix::fs::{FlockOperation, OFlags, flock};
+use rustix::fs::{FallocateFlags, FlockOperation, OFlags, fallocate, flock, fstatvfs};
 
 use super::Guard;
+use super::blocks::Piece;
+use super::changes::Changes;
+use super::discards::Discards;
+use super::socket::Answer;
 use crate::error::{Error, Outcome, Result, fail};
 use crate::image::client;
-use crate::layout::SHARD_BYTES;
 use crate::system::calls::Transfers;
 use crate::system::crew::Crew;
 use crate::system::files;
@@ -33,6 +35,8 @@ const MOST_OPEN: usize = 1024;
 /// A brick has as many threads for them.
 const PARALLEL_SYNCS: usize = 16;
 const TICK: Duration = millis(100);
+/// A file system often uses freed space again at once.
+const RELEASE_INTERVAL: Duration = seconds(5);
 
 pub struct Settings {
     /// The path of a shard without its number.
@@ -44,6 +48,7 @@ pub struct Settings {
 
 #[derive(Default)]
 struct Shard {
+    number: u64,
     /// Requests share it. Opening and closing exclude them.
     file: RwLock<Option<File>>,
     is_unsynced: AtomicBool,
@@ -64,45 +69,48 @@ pub struct Shards {
     written: Mutex<BTreeSet<u64>>,
     flushing: Mutex<()>,
     has_lost_writes: AtomicBool,
-}
-
-/// The number of each shard that a request touches, with the offset in it, and the part of the request.
-fn pieces(offset: u64, length: usize) -> impl Iterator<Item = (u64, u64, Range<usize>)> {
-    let mut done = 0;
-    iter::from_fn(move || {
-        let (start, position) = (done, offset + done as u64);
-        done = length.min(start + files::length(SHARD_BYTES - position % SHARD_BYTES));
-        (start < done).then_some((position / SHARD_BYTES + 1, position % SHARD_BYTES, start..done))
-    })
+    changes: Mutex<Changes>,
+    discards: Mutex<Discards>,
 }
 
 impl Shards {
-    pub fn new(settings: Settings) -> Self {
-        let (table, written, flushing, has_lost_writes) = Default::default();
-        Self { settings, table, written, flushing, has_lost_writes }
+    pub fn new(settings: Settings, changes: Changes) -> Self {
+        let (table, written, flushing, has_lost_writes, discards) = Default::default();
+        Self { settings, table, written, flushing, has_lost_writes, changes: Mutex::new(changes), discards }
     }
 
     pub fn read(&self, transfers: &mut Transfers, offset: u64, data: &mut [u8]) -> Result<()> {
-        pieces(offset, data.len()).try_for_each(|(number, offset, part)| {
-            self.with_file(number, |_, file| Ok(transfers.read_exact_at(file, &mut data[part.clone()], offset)?))
+        Piece::all(offset, data.len()).try_for_each(|(Piece { shard, bytes }, part)| {
+            self.with_file(shard, |_, file| Ok(transfers.read_exact_at(file, &mut data[part.clone()], bytes.start)?))
         })
     }
 
     pub fn write(&self, transfers: &mut Transfers, offset: u64, data: &[u8], is_synced: bool) -> Result<()> {
-        pieces(offset, data.len()).try_for_each(|(number, offset, part)| {
-            self.with_file(number, |shard, file| {
-                self.require_no_loss()?;
-                self.mark(shard, file)?;
-                let outcome = transfers.write_all_at(file, &data[part.clone()], offset, is_synced).at("write");
+        Piece::all(offset, data.len()).try_for_each(|(piece, part)| {
+            self.with_file(piece.shard, |shard, file| {
+                self.discards.lock().cancel(&piece);
+                let write =
+                    || transfers.write_all_at(file, &data[part.clone()], piece.bytes.start, is_synced).at("write");
+                let outcome = self.change(shard, file, &piece, write);
                 if is_synced {
                     return outcome.inspect_err(|error| self.note_loss(error));
                 }
                 outcome?;
                 shard.is_unsynced.store(true, SeqCst);
-                self.written.lock().insert(number);
+                self.written.lock().insert(piece.shard);
                 Ok(())
             })
         })
+    }
+
+    pub fn discard(&self, offset: u64, length: usize) {
+        Piece::all(offset, length).for_each(|(piece, _)| self.discards.lock().add(&piece));
+    }
+
+    pub fn changes_of(&self, name: &str) -> Answer {
+        // No request gets past these, so a deadlock leaves the question without an answer.
+        let (_table, changes) = (self.table.lock(), self.changes.lock());
+        changes.of(name.strip_prefix(&self.settings.prefix)?.parse().ok()?)
     }
 
     /// Covers each write that has returned.
@@ -123,7 +131,57 @@ impl Shards {
             sleep(TICK);
             let is_due = |it: &Entry| it.used.elapsed() > LONGEST_IDLE || it.opened.elapsed() > LONGEST_OPEN;
             _ = self.close_if(|it| self.is_paused() || is_due(it));
+            let table = self.table.lock();
+            self.changes.lock().forget_all_but(|it| table.contains_key(&it));
         }
+    }
+
+    /// Leaves the disks to the service for three quarters of the time.
+    pub fn keep_releasing(&self) {
+        loop {
+            let changed = self.discards.lock().take_changed();
+            sleep(RELEASE_INTERVAL);
+            for number in changed {
+                let began = Instant::now();
+                _ = self.release(number);
+                sleep(RELEASE_INTERVAL.min(began.elapsed() * 3));
+            }
+        }
+    }
+
+    /// GlusterFS's FUSE mount cannot zero a range. So this frees it, and reserves it again. After a crash in between, the
+    /// inspection of the brick does that.
+    fn release(&self, number: u64) -> Result<()> {
+        let shard = self.take(number);
+        let mut slot = shard.file.write();
+        if slot.is_some() {
+            self.discards.lock().postpone(number);
+            return Ok(());
+        }
+        let mut pieces = self.discards.lock().take(number);
+        if pieces.is_empty() {
+            return Ok(());
+        }
+        let file = slot.insert(self.open(number)?);
+        // On a brick that is almost full, another program could take the space.
+        let has_room = fstatvfs(&*file).is_ok_and(|it| it.f_bavail * 50 > it.f_blocks);
+        pieces.retain(|it| has_room && files::next_data(file, it.bytes.start) < it.bytes.end);
+        let outcome = pieces.iter().try_for_each(|piece| {
+            let (start, length) = (piece.bytes.start, piece.bytes.end - piece.bytes.start);
+            shard.is_unsynced.store(true, SeqCst);
+            [FallocateFlags::PUNCH_HOLE, FallocateFlags::empty()].into_iter().try_for_each(|mode| {
+                self.change(&shard, file, piece, || {
+                    Ok(fallocate(&*file, mode | FallocateFlags::KEEP_SIZE, start, length)?)
+                })
+            })
+        });
+        self.close_slot(&shard, &mut slot).and(outcome)
+    }
+
+    fn change(&self, shard: &Shard, file: &File, piece: &Piece, work: impl FnOnce() -> Result<()>) -> Result<()> {
+        self.require_no_loss()?;
+        self.changes.lock().add(piece);
+        self.mark(shard, file).and_then(|()| work()).inspect_err(|_| self.changes.lock().note_failure())
     }
 
     fn is_paused(&self) -> bool {
@@ -139,9 +197,6 @@ impl Shards {
 
     /// A descriptor with a lock can have lost the bricks one after the other, so it gets a second attempt with a new one.
     fn with_file(&self, number: u64, mut work: impl FnMut(&Shard, &File) -> Result<()>) -> Result<()> {
-        while self.is_paused() {
-            sleep(millis(5));
-        }
         let shard = self.take(number);
         let mut attempt = || {
             let mut file = shard.file.read();
@@ -162,11 +217,14 @@ impl Shards {
     }
 
     fn take(&self, number: u64) -> Arc<Shard> {
+        while self.is_paused() {
+            sleep(millis(5));
+        }
         loop {
             let (mut table, now) = (self.table.lock(), Instant::now());
             if table.len() < MOST_OPEN || table.contains_key(&number) {
-                let entry =
-                    table.entry(number).or_insert_with(|| Entry { shard: Arc::default(), opened: now, used: now });
+                let new = || Entry { shard: Arc::new(Shard { number, ..Shard::default() }), opened: now, used: now };
+                let entry = table.entry(number).or_insert_with(new);
                 entry.used = now;
                 return Arc::clone(&entry.shard);
             }
@@ -204,15 +262,20 @@ impl Shards {
     /// A second sync could succeed although the writes are lost. So a failure lasts.
     fn note_loss(&self, error: &Error) {
         self.has_lost_writes.store(true, SeqCst);
+        self.changes.lock().note_failure();
         _ = files::write(&self.settings.failure_note, error.to_string());
     }
 
     fn close(&self, shard: &Shard) -> Result<()> {
-        let mut slot = shard.file.write();
+        self.close_slot(shard, &mut shard.file.write())
+    }
+
+    fn close_slot(&self, shard: &Shard, slot: &mut Option<File>) -> Result<()> {
         let Some(file) = slot.take() else { return Ok(()) };
         self.sync(shard, Some(&file))?;
         if mem::take(&mut *shard.is_dirty.lock()) {
             client::end_changes(&file);
+            self.changes.lock().forget(shard.number);
         }
         Ok(())
     }
@@ -247,17 +310,5 @@ impl Shards {
         };
         Crew::of(PARALLEL_SYNCS, || ()).run(shards.into_iter().map(Ok), |(), it| work(it), keep_failure)?;
         result
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_request_is_cut_at_the_end_of_a_shard() {
-        assert_eq!(pieces(0, 4096).collect::<Vec<_>>(), [(1, 0, 0..4096)]);
-        assert_eq!(pieces(SHARD_BYTES - 4096, 4096).collect::<Vec<_>>(), [(1, SHARD_BYTES - 4096, 0..4096)]);
-        assert_eq!(pieces(3 * SHARD_BYTES - 8, 24).collect::<Vec<_>>(), [(3, SHARD_BYTES - 8, 0..8), (4, 0, 8..24)]);
     }
 }

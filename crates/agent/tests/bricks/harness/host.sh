@@ -121,6 +121,11 @@ is_idle() { ! grep -q -e -replicate- /mnt/.meta/frames; }
 
 manifest() { /usr/bin/python3 -B "$SOURCES/tests/lab/manifest.py" "/srv/$1/brick"; }
 
+# written NODE: the MiB of its shards that are more than reserved.
+written() {
+  xfs_bmap -vp "/srv/$1"/brick/.shard/* | awk '$NF ~ /^00[01]+$/ { blocks += $(NF - 1) } END { print int(blocks / 2048) }'
+}
+
 # marks NODE: prints each counter of its brick that is not zero.
 marks() {
   getfattr --absolute-names -R -P -h -d -e hex -m '^trusted\.afr\.' "/srv/$1/brick" |
