@@ -2,6 +2,7 @@
 
 import os
 import random
+import sqlite3
 import sys
 import time
 from collections.abc import Callable
@@ -46,6 +47,9 @@ def main(folder: Path) -> None:
     time.sleep(2)
     report_repeated("commits", lambda number: write(PAGE, [number % PAGES * PAGE]))
     report_repeated("files", save)
+    database = sqlite3.connect(folder / "sqlite", isolation_level=None)
+    database.execute("CREATE TABLE notes (text)")
+    report_repeated("sqlite", lambda number: database.execute("INSERT INTO notes VALUES (?)", [str(number) * 50]))
     scattered = [page * PAGE for page in random.sample(range(PAGES), SCATTERED_PAGES)]
     report("pages", SCATTERED_PAGES, lambda: write(PAGE, scattered))
     os.posix_fadvise(large, 0, 0, os.POSIX_FADV_DONTNEED)

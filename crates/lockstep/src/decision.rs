@@ -84,6 +84,12 @@ impl Decision {
 }
 
 impl Facts {
+    /// Whether a resync needs to look only at the shards of an image that an index lists.
+    #[must_use]
+    pub fn are_both_indexed(&self) -> bool {
+        self.indexed && self.peer_indexed
+    }
+
     fn may_run_here(&self) -> bool {
         if self.client != Phase::None {
             return self.reaches_current();
@@ -104,7 +110,7 @@ impl Facts {
     fn compares(&self) -> Compares {
         if self.blamed || !(self.unclean || self.peer_unclean) {
             Compares::Nothing
-        } else if self.indexed && self.peer_indexed {
+        } else if self.are_both_indexed() {
             Compares::Others
         } else if self.checkpoint == Checkpoint::Common && self.steady {
             Compares::Changes

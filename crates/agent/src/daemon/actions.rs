@@ -219,7 +219,9 @@ impl<H: Host> Node<H> {
         let is_first = facts.step == Step::Start;
         let resync = format!("{}-{}-{}", facts.epoch, OrDash(&self.state.run), OrDash(&self.state.noted_run));
         let tasks = [
-            (is_first && facts.unclean, Task::AddBlanks),
+            (facts.are_both_indexed(), Task::TrustIndices),
+            // Only the listing of all shards shows that a blank one lacks its data.
+            (is_first && facts.unclean && !facts.are_both_indexed(), Task::AddBlanks),
             (is_first && facts.unmountable, Task::RequestImage),
             (is_first, Task::List(resync)),
             (decision.clears_dirty, Task::HandOverDirty),
@@ -240,14 +242,15 @@ impl<H: Host> Node<H> {
         }
         let scope = match decision.compares {
             Compares::Nothing => None,
-            Compares::Others => Some(Scope { skips_shards: true, ..Scope::without_checkpoint() }),
+            Compares::Others => Some(Scope::without_checkpoint()),
             Compares::Changes => Some(self.checkpoints.scope()),
             Compares::All => Some(self.checkpoints.begin_full_comparison(&self.setup, now, decision.resumable)?),
         };
         let (peer_run, compares) = (&now.report()?.run, scope.is_some());
         let resync = format!("{}-{peer_run}-{}", now.facts.epoch, OrDash(&self.state.run));
         let comparison = scope.into_iter().flat_map(|it| [Task::Compare(resync.clone(), it), Task::BlameDirty]);
-        self.work(Action::Blame, [Task::Mend, Task::BlameDirty].into_iter().chain(comparison).collect())?;
+        let trust = now.facts.are_both_indexed().then_some(Task::TrustIndices);
+        self.work(Action::Blame, trust.into_iter().chain([Task::Mend, Task::BlameDirty]).chain(comparison).collect())?;
         if compares {
             self.state.blamed_run = Some(peer_run.clone());
         }

@@ -56,7 +56,7 @@ impl Checkpoints {
     fn read(&self) -> Option<(Scope, String)> {
         let line = self.notes.read(Note::Checkpoint);
         let [time, replica, proof] = line.split(' ').collect::<Vec<_>>()[..] else { return None };
-        Some((Scope { time: time.parse().ok()?, proof: proof.to_owned(), skips_shards: false }, replica.to_owned()))
+        Some((Scope { time: time.parse().ok()?, proof: proof.to_owned() }, replica.to_owned()))
     }
 
     fn write(&self, scope: &Scope, peer: Option<&ReplicaId>) -> Result<()> {
@@ -96,7 +96,7 @@ impl Checkpoints {
         if !is_resumable {
             return Ok(Scope::without_checkpoint());
         }
-        let scope = Scope { time: file_time(), proof: uptime().as_millis().to_string(), skips_shards: false };
+        let scope = Scope { time: file_time(), proof: uptime().as_millis().to_string() };
         self.write(&scope, now.peer_replica(&setup.peer).as_ref()).map(|()| scope)
     }
 

@@ -51,11 +51,15 @@ pub fn attach(places: &Places, disk: &File, detaches_itself: bool) -> Result<Fil
     }
 }
 
+fn folder_of(places: &Places) -> Result<PathBuf> {
+    let number = minor(fs::metadata(&places.device).at(&places.device)?.rdev());
+    Ok(fs::canonicalize(format!("/sys/dev/block/{LOOP_MAJOR}:{number}"))?)
+}
+
 /// The folder of the device in /sys, if the image is attached.
 fn settings_of(places: &Places) -> Result<Option<PathBuf>> {
     let find = || -> Result<_> {
-        let number = minor(fs::metadata(&places.device).at(&places.device)?.rdev());
-        let folder = fs::canonicalize(format!("/sys/dev/block/{LOOP_MAJOR}:{number}"))?;
+        let folder = folder_of(places)?;
         Ok(read(folder.join("loop/backing_file"))?.contains(FILE_PREFIX).then_some(folder))
     };
     Ok(find().unless(&[Errno::NOENT])?.flatten())
@@ -113,11 +117,19 @@ pub fn detach(places: &Places) -> Result<()> {
     if let Some(folder) = settings_of(places)? {
         files::write(folder.join(WRITE_CACHE), "write back")?;
         calls::detach_loop(&files::open(&places.device, OFlags::RDONLY)?).at(&places.device)?;
+        return remove(places);
+    }
+    files::remove(&places.device).map(drop)
+}
+
+/// For a device that is detaching itself. The kernel refuses this while a device is in use.
+pub fn remove(places: &Places) -> Result<()> {
+    let remove = || -> Result<()> {
+        let folder = folder_of(places)?;
         within(seconds(2), || matches!(is_attached(places), Ok(false)));
         let number = folder.file_name().and_then(|it| it.to_str()?.strip_prefix("loop")?.parse().ok());
-        if let (Some(number), Ok(control)) = (number, files::open(CONTROL, OFlags::RDONLY)) {
-            _ = calls::remove_loop(&control, number);
-        }
-    }
+        Ok(calls::remove_loop(&files::open(CONTROL, OFlags::RDONLY)?, number.ok_or(Errno::NODEV)?)?)
+    };
+    _ = remove();
     files::remove(&places.device).map(drop)
 }

@@ -13,7 +13,7 @@ use super::claim::{Holder, JobAttribute};
 use super::filesystem::{end_claim, mount_files, take_image};
 use super::places::Places;
 use super::server::{Guard, Server};
-use super::{client, header, outline};
+use super::{client, header, loop_device, outline};
 use crate::error::{Kind, Outcome, Result};
 use crate::system::commands::{Run, command};
 use crate::system::time::{seconds, within};
@@ -76,7 +76,7 @@ pub fn with_device<T>(places: &Places, work: impl FnOnce() -> Result<T>) -> Resu
     let synced = device.sync_all().at(&places.device);
     // The device detaches itself.
     drop(device);
-    files::remove(&places.device)?;
+    loop_device::remove(places)?;
     Server::await_end(places);
     outcome.and_then(|result| synced.map(|()| result))
 }

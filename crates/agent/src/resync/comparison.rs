@@ -32,15 +32,13 @@ pub struct Scope {
     pub time: i64,
     /// [`Self::CONFIRMED`], or the id of the comparison that is making the checkpoint true.
     pub proof: String,
-    /// The indices show which shards of an image differ.
-    pub skips_shards: bool,
 }
 
 impl Scope {
     pub const CONFIRMED: &str = "confirmed";
 
     pub fn without_checkpoint() -> Self {
-        Self { time: 0, proof: Self::CONFIRMED.to_owned(), skips_shards: false }
+        Self { time: 0, proof: Self::CONFIRMED.to_owned() }
     }
 }
 
@@ -145,7 +143,7 @@ fn compare_entry(replica: &Replica, stale: &Entry, is_covered: bool, scope: &Sco
     if own.size != stale.size || (is_about_data && !own.matches(stale)) {
         return blame(marks::all_of(replica, &inode.status)?);
     }
-    if own.digest == BLANK_SHARD || (own.digest == USED_SHARD && scope.skips_shards) {
+    if own.digest == BLANK_SHARD || (own.digest == USED_SHARD && replica.trusts_indices) {
         progress.advance(cost_of(&own, is_covered) - FILE_COST);
         return Ok(());
     }

@@ -23,6 +23,8 @@ use crate::system::files;
 const PREFIX: &str = "listing-";
 /// It is part of the name. Without a listing of its own version, a node compares all files.
 const VERSION: u32 = 4;
+/// It ends the name of a listing that lacks the shards of an image.
+const SHORT: &str = "-short";
 const ENTRY_BYTES: usize = 48;
 const READ_BYTES: usize = 2048 * ENTRY_BYTES;
 /// With `features.ctime`, this attribute has the times. Otherwise, each brick takes them from its own clock.
@@ -155,7 +157,8 @@ impl<'a> Draft<'a> {
         if let Some(mut output) = self.output
             && output.flush().unless(NO_ROOM)?.is_some()
         {
-            self.replica.own.rename(&name_of(self.replica, "draft"), &name_of(self.replica, resync)).unless(NO_ROOM)?;
+            let name = name_of(self.replica, &[resync, if self.replica.trusts_indices { SHORT } else { "" }].concat());
+            self.replica.own.rename(&name_of(self.replica, "draft"), &name).unless(NO_ROOM)?;
         }
         Ok(())
     }
@@ -174,7 +177,13 @@ pub fn remove(replica: &Replica) -> Result<()> {
 
 /// The listing that the peer has written for this resync.
 pub fn find(replica: &Replica, resync: &str) -> Result<Option<File>> {
-    replica.peer.find(&replica.parking_name)?.map_or(Ok(None), |_| Ok(replica.peer.find(&name_of(replica, resync))?))
+    if replica.peer.find(&replica.parking_name)?.is_none() {
+        return Ok(None);
+    }
+    match replica.peer.find(&name_of(replica, resync))? {
+        None if replica.trusts_indices => Ok(replica.peer.find(&name_of(replica, &[resync, SHORT].concat()))?),
+        whole => Ok(whole),
+    }
 }
 
 pub fn read(replica: &Replica, listing: &File) -> impl Iterator<Item = Result<Entry>> {

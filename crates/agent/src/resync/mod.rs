@@ -49,7 +49,10 @@ pub fn main(arguments: &[&str]) -> Result<()> {
     };
     let notes = Notes(folder.into());
     let run = || {
-        let replicas = Replica::all(&read_graph_at(Path::new(volfile))?, host, &notes, &Process::listed(bricks))?;
+        let mut replicas = Replica::all(&read_graph_at(Path::new(volfile))?, host, &notes, &Process::listed(bricks))?;
+        for replica in &mut replicas {
+            replica.trusts_indices = tasks.contains(&Task::TrustIndices);
+        }
         tasks.iter().try_for_each(|task| task.run(&replicas, &notes))
     };
     run().inspect_err(|error| report_failure(&notes, error)).map_err(|error| Kind::Reported(1).because(error))

@@ -42,6 +42,8 @@ pub struct Replica {
     pub parking: Uuid,
     pub parking_name: Name,
     pub notes: Notes,
+    /// The indices of both bricks show which shards of an image differ.
+    pub trusts_indices: bool,
     processes: Vec<Process>,
     /// The names of the shards, by their inodes. One that is added later counts as an ordinary file, which only takes longer.
     shards: Arc<OnceLock<Result<HashMap<u64, String>>>>,
@@ -69,6 +71,7 @@ impl Replica {
                 parking: Uuid::from_u128(volume.as_u128() ^ 1 << 120),
                 parking_name: Name::new(ROOT, format!("{PARKING_PREFIX}-{volume}")),
                 notes: notes.clone(),
+                trusts_indices: false,
                 processes: processes.to_vec(),
                 shards: Arc::default(),
                 key_blocks: Arc::default(),

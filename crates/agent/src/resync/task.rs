@@ -32,6 +32,8 @@ pub enum Task {
     RequireShards,
     Sync,
     Trim,
+    /// It changes the other tasks of its worker: their walks pass over the shards of an image.
+    TrustIndices,
     /// Like [`Self::Mend`], and writes the listing for this resync.
     List(String),
     /// Compares with the listing of this resync.
@@ -43,7 +45,7 @@ pub enum Task {
     Repair(Sides),
 }
 
-const WITHOUT_ARGUMENTS: [(Task, &str); 18] = [
+const WITHOUT_ARGUMENTS: [(Task, &str); 19] = [
     (Task::AddBlanks, "add-blanks"),
     (Task::BlameDirty, "blame-dirty"),
     (Task::CheckKeyBlocks, "check-key-blocks"),
@@ -62,6 +64,7 @@ const WITHOUT_ARGUMENTS: [(Task, &str); 18] = [
     (Task::RequireShards, "require-shards"),
     (Task::Sync, "sync"),
     (Task::Trim, "trim"),
+    (Task::TrustIndices, "trust-indices"),
 ];
 
 impl Task {
@@ -86,6 +89,7 @@ impl Task {
             Self::RequireShards => each(&gaps::require_none),
             Self::Sync => each(&Replica::sync),
             Self::Trim => each(&space::trim),
+            Self::TrustIndices => Ok(()),
             Self::List(resync) => each(&|it| scans::mend_and_list(it, resync)),
             Self::Compare(resync, scope) => each(&|it| comparison::compare(it, resync, scope)),
             Self::HealData(log) => each(&|it| locked::heal(it, log)),
@@ -99,9 +103,7 @@ impl fmt::Display for Task {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::List(resync) => write!(f, "mend,{resync}"),
-            Self::Compare(resync, Scope { time, proof, skips_shards }) => {
-                write!(f, "compare,{resync},{time},{proof}{}", if *skips_shards { ",others" } else { "" })
-            }
+            Self::Compare(resync, Scope { time, proof }) => write!(f, "compare,{resync},{time},{proof}"),
             Self::HealData(log) => write!(f, "heal-data,{log}"),
             Self::HealRest(log) => write!(f, "heal-rest,{log}"),
             Self::Repair(Sides { other, is_stale, step }) => {
@@ -118,8 +120,8 @@ impl FromStr for Task {
     fn from_str(text: &str) -> std::result::Result<Self, Malformed> {
         Ok(match text.split(',').collect::<Vec<_>>()[..] {
             ["mend", resync] => Self::List(resync.to_owned()),
-            ["compare", resync, time, proof, ref rest @ ..] => {
-                let scope = Scope { time: time.parse()?, proof: proof.to_owned(), skips_shards: rest == ["others"] };
+            ["compare", resync, time, proof] => {
+                let scope = Scope { time: time.parse()?, proof: proof.to_owned() };
                 Self::Compare(resync.to_owned(), scope)
             }
             ["heal-data", log] => Self::HealData(log.to_owned()),

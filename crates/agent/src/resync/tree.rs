@@ -13,7 +13,7 @@ use super::handles::{self, NAME_AND_HANDLE};
 use super::progress::Progress;
 use super::replica::{Inode, Replica, count_inodes, is_internal};
 use crate::error::{NO_SUCH_PATH, Outcome, Result};
-use crate::layout::id_of;
+use crate::layout::{SHARDS_ID, id_of};
 use crate::system::files;
 
 pub type Visitor<'a> = dyn FnMut(&Inode) -> Result<()> + 'a;
@@ -27,11 +27,15 @@ fn read(replica: &Replica, name: &Name, path: &Path) -> Result<Option<Inode>> {
 }
 
 fn visit_children(replica: &Replica, directory: &Inode, only_directories: bool, visit: &mut Visitor<'_>) -> Result<()> {
+    let skips_files = replica.trusts_indices && directory.id == SHARDS_ID;
     for entry in files::entries(&directory.path)? {
         let Some(entry) = entry.unless(NO_SUCH_PATH)? else { break };
         let is_directory = entry.file_type().is_ok_and(|it| it.is_dir());
         let name = Name::new(directory.id, entry.file_name().into_vec());
         if if is_directory { is_internal(&name) && name != replica.parking_name } else { only_directories } {
+            continue;
+        }
+        if skips_files && entry.metadata().is_ok_and(|it| it.is_file() && it.nlink() == NAME_AND_HANDLE) {
             continue;
         }
         let mut inode = read(replica, &name, &entry.path())?;

@@ -66,7 +66,7 @@ fn only_the_listed_blocks_are_copied_unless_a_comparison_is_due() {
     pair.assert_both_have(&pair.manifest("node01"));
 
     damage_untouched_block(&pair);
-    for (compare, damaged) in [(Compare::Nothing, "1"), (Compare::All, "0")] {
+    for (compare, damaged) in [(Compare::Others, "1"), (Compare::All, "0")] {
         with_server(&pair, "kill -s CONT $server; await is_connected");
         while_away(&pair, SCATTER);
         heal(&pair, compare);

@@ -139,6 +139,11 @@ pub const CASES: &[Case] = &[
     ),
     (
         Clear,
+        |it| (it.node.state.unclean, it.now.facts.indexed, it.now.facts.peer_indexed) = (true, true, true),
+        &["work trust-indices mend,7-a1.1-b1.2 hand-over-dirty hand-over-blame sync", "save step=cleared"],
+    ),
+    (
+        Clear,
         |it| (it.node.state.step, it.decision.clears_dirty) = (Step::Synced, false),
         &["work hand-over-blame sync"],
     ),
@@ -157,9 +162,9 @@ pub const CASES: &[Case] = &[
     ),
     (
         Blame,
-        |it| it.decision.compares = Compares::Others,
+        |it| (it.decision.compares, it.now.facts.indexed, it.now.facts.peer_indexed) = (Compares::Others, true, true),
         &[
-            "work mend blame-dirty compare,7-b1.2-a1.1,0,confirmed,others blame-dirty",
+            "work trust-indices mend blame-dirty compare,7-b1.2-a1.1,0,confirmed blame-dirty",
             "save step=naming blamed_run=b1.2",
         ],
     ),

@@ -16,6 +16,8 @@ pub enum Compare {
     Nothing,
     /// As after a power cut: all names and metadata, and the contents of the files that have changed since this time.
     Since(u64),
+    /// As after a power cut with an image: the indices show which shards differ.
+    Others,
     All,
 }
 
@@ -55,13 +57,15 @@ impl<'a> Resync<'a> {
     #[track_caller]
     pub fn mark(&mut self) -> &mut Self {
         let id = self.id;
+        let trust = if matches!(self.compare, Compare::Others) { "trust-indices" } else { "" };
         let (blanks, compare) = match self.compare {
             Compare::Nothing => ("", String::new()),
             Compare::Since(time) => ("add-blanks", format!("compare,{id},{time},confirmed blame-dirty")),
+            Compare::Others => (trust, format!("compare,{id},0,confirmed blame-dirty")),
             Compare::All => ("add-blanks", format!("compare,{id},0,proof{id} blame-dirty")),
         };
         self.step(&format!("tasks node02 {blanks} mend,{id} hand-over-dirty hand-over-blame sync"));
-        self.step(&format!("tasks node01 mend blame-dirty {compare}"))
+        self.step(&format!("tasks node01 {trust} mend blame-dirty {compare}"))
     }
 
     /// A client may write to node01 meanwhile.
