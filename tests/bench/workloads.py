@@ -1,4 +1,4 @@
-"""workloads.py FOLDER: times what a share and a database ask of a disk. Prints a name and a rate in each line."""
+"""workloads.py FOLDER [commits]: times what a share and a database ask of a disk. Prints names and rates."""
 
 import os
 import random
@@ -29,7 +29,7 @@ def report_repeated(name: str, step: Callable[[int], object]) -> None:
     print(name, round(count / (time.monotonic() - began)), flush=True)
 
 
-def main(folder: Path) -> None:
+def main(folder: Path, ends_with_commits: bool) -> None:
     data, large = os.urandom(MIB), os.open(folder / "large", os.O_RDWR | os.O_CREAT)
 
     def write(length: int, offsets: list[int]) -> None:
@@ -46,6 +46,8 @@ def main(folder: Path) -> None:
     report("large", FILE_MIB, lambda: write(MIB, offsets))
     time.sleep(2)
     report_repeated("commits", lambda number: write(PAGE, [number % PAGES * PAGE]))
+    if ends_with_commits:
+        return
     report_repeated("files", save)
     database = sqlite3.connect(folder / "sqlite", isolation_level=None)
     database.execute("CREATE TABLE notes (text)")
@@ -56,4 +58,4 @@ def main(folder: Path) -> None:
     report("reads", FILE_MIB, lambda: [len(os.pread(large, MIB, offset)) for offset in offsets])
 
 
-main(Path(sys.argv[1]))
+main(Path(sys.argv[1]), "commits" in sys.argv[2:])

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use super::upgrade::deploy_and_upgrade;
 use crate::lab::harness::{Lab, Release, TUNED_SPEC, now, random_number, report, seed};
 use crate::lab::timing::failover::NODES;
 use crate::lab::timing::lockstep::bad_sectors::Target;
@@ -208,8 +209,19 @@ fn series(release: Release) {
     let lab = Lab::up_bare(release, &NODES);
     lab.run_for_all("faulty").exits(0);
     lab.add_host_names();
-    let cluster = Cluster { spec: lab.spec_from(TUNED_SPEC, &[]), lab };
-    cluster.lab.apply(&cluster.spec).exits(0);
+    let cluster = if std::env::var_os("BRICKLAYER_RELEASE").is_some() {
+        deploy_and_upgrade(lab, TUNED_SPEC)
+    } else {
+        let spec = lab.spec_from(TUNED_SPEC, &[]);
+        lab.apply(&spec).exits(0);
+        Cluster { lab, spec }
+    };
+    // Reserving a large image on a slow disk would take most of the time.
+    if let Ok(disk) = std::env::var("BRICKLAYER_LAB_DISK") {
+        for node in NODES {
+            cluster.lab.run(&["disk", node, &disk]).exits(0);
+        }
+    }
     let (target, client) = (Target::create(&cluster), cluster.start_client());
     let (mut number, mut faults, start) = (seed(), 0, Instant::now());
     while faults < wanted {

@@ -136,7 +136,7 @@ pub fn adjust(volume: &str, size: u64, outline: &[&str]) -> Result<()> {
         let old_size = header::read(places)?.size;
         if old_size < size {
             if loop_device::lacks_server(places)? {
-                fail!(Refused: "an earlier release has mounted the image on volume {volume}: restart its service first");
+                fail!(Refused: "release 0.3 has mounted the image on volume {volume}, which grows only after `bricklayer service restart`");
             }
             allocate(places, old_size, size)?;
             let allocated = header::allocated(places)?;

@@ -3,6 +3,7 @@
 mod faults;
 mod large;
 mod moves;
+mod posix;
 mod shapes;
 
 use crate::lab::harness::Lab;

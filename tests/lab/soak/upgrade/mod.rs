@@ -42,6 +42,19 @@ fn take_new_defaults(lab: &Lab, spec: &str) {
     assert_eq!(lab.plan(spec).code, 0);
 }
 
+/// Deploys one of its specs with the release, and takes the cluster over with all that is new.
+pub fn deploy_and_upgrade(lab: Lab, name: &str) -> Cluster {
+    let spec = lab.spec_from(&in_release(&format!("specs/{name}")), &[]);
+    lab.run(&["admin", &in_release("target/debug/bricklayer"), "apply", "--yes", &spec]).exits(0);
+    let cluster = Cluster { lab, spec };
+    let client = cluster.start_client();
+    assert_only_defaults_wait(&cluster.lab.apply(&cluster.spec));
+    take_new_defaults(&cluster.lab, &cluster.spec);
+    cluster.wait_until_current();
+    client.stop().assert_no_rows_lost(&cluster.lab, VIP);
+    cluster
+}
+
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_cluster_of_a_release_is_taken_over_under_load_and_restarts_only_when_allowed() {

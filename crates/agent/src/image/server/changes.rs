@@ -54,8 +54,12 @@ impl Changes {
     }
 
     /// The daemon removes its note before the client may write to one brick alone.
+    pub fn is_together(&self) -> bool {
+        self.note.exists()
+    }
+
     fn may_forget(&mut self) -> bool {
-        let is_together = self.note.exists();
+        let is_together = self.is_together();
         self.reach = match (self.reach, is_together) {
             (Reach::Broken, false) => Reach::Partial,
             (Reach::Partial, true) => Reach::Complete,

@@ -5,6 +5,7 @@
 
 mod blocks;
 mod changes;
+mod closing;
 mod commits;
 mod discards;
 mod file;

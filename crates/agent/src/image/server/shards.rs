@@ -18,6 +18,7 @@ use rustix::fs::{FallocateFlags, FlockOperation, OFlags, fallocate, flock, fstat
 use super::Guard;
 use super::blocks::Piece;
 use super::changes::Changes;
+use super::closing::{self, Age, MOST_OPEN};
 use super::discards::Discards;
 use super::socket::Answer;
 use crate::error::{Error, Outcome, Result, fail};
@@ -27,11 +28,6 @@ use crate::system::crew::Crew;
 use crate::system::files;
 use crate::system::time::{millis, seconds};
 
-/// An open shard keeps a healer waiting, and is compared after a crash.
-const LONGEST_IDLE: Duration = seconds(1);
-/// Only a new descriptor reaches a brick that has returned.
-const LONGEST_OPEN: Duration = seconds(10);
-const MOST_OPEN: usize = 1024;
 /// A brick has as many threads for them.
 const PARALLEL_SYNCS: usize = 16;
 const TICK: Duration = millis(100);
@@ -123,14 +119,21 @@ impl Shards {
     }
 
     pub fn close_all(&self) -> Result<()> {
-        self.close_if(|_| true)
+        let all = self.table.lock().keys().copied().collect();
+        self.close_each(all)
     }
 
     pub fn keep_closing(&self) {
         loop {
             sleep(TICK);
-            let is_due = |it: &Entry| it.used.elapsed() > LONGEST_IDLE || it.opened.elapsed() > LONGEST_OPEN;
-            _ = self.close_if(|it| self.is_paused() || is_due(it));
+            let keeps_warm = self.settings.guard == Guard::Daemon && self.changes.lock().is_together();
+            let age = |it: &Entry| Age { idle: it.used.elapsed(), open: it.opened.elapsed() };
+            let ages = self.table.lock().iter().map(|(number, it)| (*number, age(it))).collect();
+            _ = if self.is_paused() {
+                self.close_all()
+            } else {
+                self.close_each(closing::due(ages, keeps_warm).collect())
+            };
             let table = self.table.lock();
             self.changes.lock().forget_all_but(|it| table.contains_key(&it));
         }
@@ -228,9 +231,9 @@ impl Shards {
                 entry.used = now;
                 return Arc::clone(&entry.shard);
             }
-            let oldest = table.values().map(|it| it.used).min();
+            let oldest = table.iter().min_by_key(|it| it.1.used).map(|it| *it.0);
             drop(table);
-            _ = self.close_if(|it| Some(it.used) == oldest);
+            _ = self.close_each(oldest.into_iter().collect());
         }
     }
 
@@ -280,8 +283,7 @@ impl Shards {
         Ok(())
     }
 
-    fn close_if(&self, is_due: impl Fn(&Entry) -> bool) -> Result<()> {
-        let due: BTreeSet<u64> = self.table.lock().iter().filter(|it| is_due(it.1)).map(|it| *it.0).collect();
+    fn close_each(&self, due: BTreeSet<u64>) -> Result<()> {
         let outcome = self.for_each(due.clone(), |shard| self.close(shard));
         let mut table = self.table.lock();
         for number in due {
