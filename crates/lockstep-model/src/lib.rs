@@ -61,6 +61,7 @@
 //!   false, because it only delays a step.
 //! - Directory listings, deletions, renames, metadata, the service's locks, and heals by the client. Several files or
 //!   replica sets. The witness in tests/lab covers names and metadata on real daemons.
+//! - The blocks within a shard, and so the server's list of them. The agent's tests against real bricks cover that.
 //! - The peer has seen a later generation than that of a snapshot.
 //! - Marks that `clear` hands to the current replica, except for an image. Those are synced before `clear` removes its
 //!   own. If a power cut loses any other blame of an image, `blame` restores it from an index entry.

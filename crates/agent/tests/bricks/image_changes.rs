@@ -27,7 +27,6 @@ fn with_server(pair: &Pair, script: &str) -> String {
 
 /// As in the pause of a resync, the server has closed its shards afterwards.
 fn while_away(pair: &Pair, script: &str) {
-    with_server(pair, "await is_closed");
     with_server(pair, &format!("rm -f {NOTE}; stop_brick node02; {script}; kill -s TSTP $server; await has_no_shards"));
     pair.sh("start_brick node02");
 }
@@ -60,6 +59,8 @@ fn damaged_blocks(pair: &Pair) -> String {
 #[ignore = "needs root and GlusterFS, see README.md"]
 fn only_the_listed_blocks_are_copied_unless_a_comparison_is_due() {
     let pair = serve(true);
+    // These writes are synced, but their shards are still dirty.
+    with_server(&pair, "xfs_io -d -c 'pwrite -q -b 1m 8m 40m' -c fsync /mnt/files/file");
     while_away(&pair, SCATTER);
     let [read, written] = heal(&pair, Compare::Nothing);
     assert!(read.max(written) < 2 * MISSED_BYTES, "{read} {written}");

@@ -28,6 +28,10 @@ impl Piece {
         })
     }
 
+    pub fn whole(shard: u64) -> Self {
+        Self { shard, bytes: 0..SHARD_BYTES }
+    }
+
     /// A loop device sends only whole blocks.
     fn blocks(&self) -> Range<usize> {
         files::length(self.bytes.start) / PAGE..files::length(self.bytes.end).div_ceil(PAGE)
@@ -43,12 +47,10 @@ impl Blocks {
         self.0.entry(piece.shard).or_insert_with(none).insert_range(piece.blocks());
     }
 
+    /// The shard stays in the set, even without a block.
     pub fn remove(&mut self, piece: &Piece) {
         if let Some(blocks) = self.0.get_mut(&piece.shard) {
             blocks.remove_range(piece.blocks());
-            if blocks.is_clear() {
-                self.remove_shard(piece.shard);
-            }
         }
     }
 
@@ -61,15 +63,15 @@ impl Blocks {
     }
 
     /// The bytes of a shard that are in the set, in the fewest ranges.
-    pub fn runs(&self, shard: u64) -> Vec<Range<u64>> {
+    pub fn runs(&self, shard: u64) -> Option<Vec<Range<u64>>> {
         let mut runs: Vec<Range<u64>> = Vec::new();
-        for start in self.0.get(&shard).into_iter().flat_map(FixedBitSet::ones).map(|it| (it * PAGE) as u64) {
+        for start in self.0.get(&shard)?.ones().map(|it| (it * PAGE) as u64) {
             match runs.last_mut() {
                 Some(last) if last.end == start => last.end += PAGE as u64,
                 _ => runs.push(start..start + PAGE as u64),
             }
         }
-        runs
+        Some(runs)
     }
 }
 
@@ -92,8 +94,8 @@ mod tests {
         for bytes in [8192..16384, 0..8192, SHARD_BYTES - 4096..SHARD_BYTES] {
             blocks.insert(&Piece { shard: 2, bytes });
         }
-        assert_eq!((blocks.runs(1), blocks.runs(2)), (vec![], vec![0..16384, SHARD_BYTES - 4096..SHARD_BYTES]));
+        assert_eq!((blocks.runs(1), blocks.runs(2)), (None, Some(vec![0..16384, SHARD_BYTES - 4096..SHARD_BYTES])));
         blocks.remove(&Piece { shard: 2, bytes: 4096..8192 });
-        assert_eq!(blocks.runs(2)[..2], [0..4096, 8192..16384]);
+        assert_eq!(blocks.runs(2).unwrap()[..2], [0..4096, 8192..16384]);
     }
 }

@@ -40,7 +40,14 @@ impl Changes {
         self.reach = Reach::Broken;
     }
 
-    /// All changes of that shard must be synced.
+    /// No change of that piece may be under way. Its shard is still dirty, so the list goes on explaining its mark.
+    pub fn note_sync(&mut self, piece: &Piece) {
+        if self.may_forget() {
+            self.blocks.remove(piece);
+        }
+    }
+
+    /// For a shard that is synced and closed.
     pub fn forget(&mut self, shard: u64) {
         if self.may_forget() {
             self.blocks.remove_shard(shard);
@@ -70,7 +77,7 @@ impl Changes {
 
     /// `None` if the list does not explain a mark of this shard.
     pub fn of(&self, shard: u64) -> Option<Vec<Range<u64>>> {
-        Some(self.blocks.runs(shard)).filter(|it| self.reach == Reach::Complete && !it.is_empty())
+        self.blocks.runs(shard).filter(|_| self.reach == Reach::Complete)
     }
 }
 
@@ -80,7 +87,8 @@ mod tests {
 
     use super::*;
 
-    /// `+` and `-` set and remove the note, a digit writes that block, `c` closes the shard, and `!` is a failure.
+    /// `+` and `-` set and remove the note, a digit writes that block, `s` syncs the shard, `c` closes it, and
+    /// `!` is a failure.
     fn listed_after(before: &str, events: &str) -> Option<Vec<u64>> {
         let folder = tempfile::tempdir().unwrap();
         let note = folder.path().join("together");
@@ -93,6 +101,7 @@ mod tests {
                 (_, Some(start)) => changes.add(&Piece { shard: 1, bytes: start..start + 4096 }),
                 ('+', _) => fs::write(&note, "").unwrap(),
                 ('-', _) => fs::remove_file(&note).unwrap(),
+                ('s', _) => changes.note_sync(&Piece::whole(1)),
                 ('c', _) => changes.forget(1),
                 _ => changes.note_failure(),
             }
@@ -104,7 +113,8 @@ mod tests {
     fn it_keeps_the_blocks_that_were_not_synced_on_both_bricks_until_the_resync_has_ended() {
         assert_eq!(listed_after("+", "1c3-c5c"), Some(vec![3, 5]));
         assert_eq!(listed_after("+", "1-c+c3-c"), Some(vec![3]));
-        assert_eq!(listed_after("+", "1c-"), None);
+        assert_eq!(listed_after("+", "1s3-s5s"), Some(vec![3, 5]));
+        assert_eq!([listed_after("+", "1s-"), listed_after("+", "1c-")], [Some(vec![]), None]);
     }
 
     #[test]

@@ -12,7 +12,7 @@ pub const MOST_OPEN: usize = 1024;
 const MOST_WARM: usize = 512;
 /// Without lockstep, only a new descriptor reaches a brick that has returned.
 const USUAL: Age = Age { idle: seconds(1), open: seconds(10) };
-/// The list of changes has all writes to a shard since it was opened.
+/// The list of changes can keep all writes to a busy shard until it is closed.
 const WARM: Age = Age { idle: seconds(10), open: seconds(60) };
 
 #[derive(Clone, Copy)]

@@ -41,8 +41,12 @@ impl Discards {
     /// No write to that shard may begin until they are released.
     pub fn take(&mut self, shard: u64) -> Vec<Piece> {
         let whole_units = |run: Range<u64>| run.start.next_multiple_of(UNIT)..run.end - run.end % UNIT;
-        let runs = self.blocks.runs(shard).into_iter().map(whole_units).filter(|it| !it.is_empty());
-        runs.map(|bytes| Piece { shard, bytes }).inspect(|it| self.blocks.remove(it)).collect()
+        let runs = self.blocks.runs(shard).into_iter().flatten().map(whole_units).filter(|it| !it.is_empty());
+        let pieces = runs.map(|bytes| Piece { shard, bytes }).inspect(|it| self.blocks.remove(it)).collect();
+        if self.blocks.runs(shard).is_some_and(|it| it.is_empty()) {
+            self.blocks.remove_shard(shard);
+        }
+        pieces
     }
 }
 

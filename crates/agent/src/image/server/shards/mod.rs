@@ -2,6 +2,8 @@
 //!
 //! A shard is never closed with unsynced writes, because GlusterFS then clears its dirty mark.
 
+mod release;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::mem;
@@ -13,7 +15,7 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use parking_lot::{Mutex, RwLock, RwLockWriteGuard};
-use rustix::fs::{FallocateFlags, FlockOperation, OFlags, fallocate, flock, fstatvfs};
+use rustix::fs::{FlockOperation, OFlags, flock};
 
 use super::Guard;
 use super::blocks::Piece;
@@ -26,13 +28,11 @@ use crate::image::client;
 use crate::system::calls::Transfers;
 use crate::system::crew::Crew;
 use crate::system::files;
-use crate::system::time::{millis, seconds};
+use crate::system::time::millis;
 
 /// A brick has as many threads for them.
 const PARALLEL_SYNCS: usize = 16;
 const TICK: Duration = millis(100);
-/// A file system often uses freed space again at once.
-const RELEASE_INTERVAL: Duration = seconds(5);
 
 pub struct Settings {
     /// The path of a shard without its number.
@@ -48,6 +48,9 @@ struct Shard {
     /// Requests share it. Opening and closing exclude them.
     file: RwLock<Option<File>>,
     is_unsynced: AtomicBool,
+    /// How many changes have begun, and how many have returned.
+    begun: AtomicUsize,
+    returned: AtomicUsize,
     /// Whether this descriptor has made GlusterFS mark it.
     is_dirty: Mutex<bool>,
 }
@@ -89,7 +92,9 @@ impl Shards {
                     || transfers.write_all_at(file, &data[part.clone()], piece.bytes.start, is_synced).at("write");
                 let outcome = self.change(shard, file, &piece, write);
                 if is_synced {
-                    return outcome.inspect_err(|error| self.note_loss(error));
+                    outcome.inspect_err(|error| self.note_loss(error))?;
+                    self.changes.lock().note_sync(&piece);
+                    return Ok(());
                 }
                 outcome?;
                 shard.is_unsynced.store(true, SeqCst);
@@ -139,52 +144,13 @@ impl Shards {
         }
     }
 
-    /// Leaves the disks to the service for three quarters of the time.
-    pub fn keep_releasing(&self) {
-        loop {
-            let changed = self.discards.lock().take_changed();
-            sleep(RELEASE_INTERVAL);
-            for number in changed {
-                let began = Instant::now();
-                _ = self.release(number);
-                sleep(RELEASE_INTERVAL.min(began.elapsed() * 3));
-            }
-        }
-    }
-
-    /// GlusterFS's FUSE mount cannot zero a range. So this frees it, and reserves it again. After a crash in between, the
-    /// inspection of the brick does that.
-    fn release(&self, number: u64) -> Result<()> {
-        let shard = self.take(number);
-        let mut slot = shard.file.write();
-        if slot.is_some() {
-            self.discards.lock().postpone(number);
-            return Ok(());
-        }
-        let mut pieces = self.discards.lock().take(number);
-        if pieces.is_empty() {
-            return Ok(());
-        }
-        let file = slot.insert(self.open(number)?);
-        // On a brick that is almost full, another program could take the space.
-        let has_room = fstatvfs(&*file).is_ok_and(|it| it.f_bavail * 50 > it.f_blocks);
-        pieces.retain(|it| has_room && files::next_data(file, it.bytes.start) < it.bytes.end);
-        let outcome = pieces.iter().try_for_each(|piece| {
-            let (start, length) = (piece.bytes.start, piece.bytes.end - piece.bytes.start);
-            shard.is_unsynced.store(true, SeqCst);
-            [FallocateFlags::PUNCH_HOLE, FallocateFlags::empty()].into_iter().try_for_each(|mode| {
-                self.change(&shard, file, piece, || {
-                    Ok(fallocate(&*file, mode | FallocateFlags::KEEP_SIZE, start, length)?)
-                })
-            })
-        });
-        self.close_slot(&shard, &mut slot).and(outcome)
-    }
-
     fn change(&self, shard: &Shard, file: &File, piece: &Piece, work: impl FnOnce() -> Result<()>) -> Result<()> {
         self.require_no_loss()?;
+        shard.begun.fetch_add(1, SeqCst);
         self.changes.lock().add(piece);
-        self.mark(shard, file).and_then(|()| work()).inspect_err(|_| self.changes.lock().note_failure())
+        let outcome = self.mark(shard, file).and_then(|()| work()).inspect_err(|_| self.changes.lock().note_failure());
+        shard.returned.fetch_add(1, SeqCst);
+        outcome
     }
 
     fn is_paused(&self) -> bool {
@@ -259,7 +225,13 @@ impl Shards {
 
     fn sync(&self, shard: &Shard, file: Option<&File>) -> Result<()> {
         let Some(file) = file.filter(|_| shard.is_unsynced.swap(false, SeqCst)) else { return Ok(()) };
-        file.sync_data().at("sync").inspect_err(|error| self.note_loss(error))
+        let covered = shard.returned.load(SeqCst);
+        file.sync_data().at("sync").inspect_err(|error| self.note_loss(error))?;
+        let mut changes = self.changes.lock();
+        if shard.begun.load(SeqCst) == covered {
+            changes.note_sync(&Piece::whole(shard.number));
+        }
+        Ok(())
     }
 
     /// A second sync could succeed although the writes are lost. So a failure lasts.
