@@ -84,7 +84,7 @@ impl Decision {
 }
 
 impl Facts {
-    /// Whether a resync needs to look only at the shards of an image that an index lists.
+    /// Whether a resync can do without a listing of the shards of an image.
     #[must_use]
     pub fn are_both_indexed(&self) -> bool {
         self.indexed && self.peer_indexed
@@ -110,10 +110,10 @@ impl Facts {
     fn compares(&self) -> Compares {
         if self.blamed || !(self.unclean || self.peer_unclean) {
             Compares::Nothing
-        } else if self.are_both_indexed() {
-            Compares::Others
         } else if self.checkpoint == Checkpoint::Common && self.steady {
             Compares::Changes
+        } else if self.are_both_indexed() {
+            Compares::Others
         } else {
             Compares::All
         }

@@ -15,10 +15,12 @@ use super::contents;
 use super::listing::{self, BLANK_SHARD, Entry, USED_SHARD};
 use super::marks::{self, Index};
 use super::progress::{FILE_COST, Progress};
-use super::replica::Replica;
+use super::replica::{Inode, Replica};
 use crate::error::Result;
+use crate::layout::{Image, SHARDS, id_of};
 use crate::notes::Note;
 use crate::system::crew::Crew;
+use crate::system::files;
 
 /// More would take the processors from the service.
 const THREADS: usize = 3;
@@ -128,7 +130,27 @@ pub fn compare(replica: &Replica, resync: &str, scope: &Scope) -> Result<()> {
         batch.entries.iter().for_each(|it| compared.add(it));
         notes.write(&note, compared.line(proof))
     })?;
+    if replica.trusts_indices && scope.time != 0 {
+        compare_recent_shards(replica, scope, &progress)?;
+    }
     notes.write(&note, all)
+}
+
+/// No index lists what the peer has lost by going back to a snapshot, and no generation shows one after the checkpoint.
+fn compare_recent_shards(replica: &Replica, scope: &Scope, progress: &Progress) -> Result<()> {
+    let recent_id = |name| {
+        let path = replica.root.join(SHARDS).join(name);
+        if files::status(&path)?.is_some_and(|it| it.ctime() >= scope.time) { id_of(&path) } else { Ok(None) }
+    };
+    let shards = Image::of_brick(&replica.root)?.into_iter().flat_map(Image::shards);
+    let work = |own: &Replica, shard: &Uuid| match (own.locate(*shard)?, own.peer.find_id(*shard)?) {
+        (Some(inode), Some(_)) => {
+            progress.expect(inode.status.len());
+            compare_contents(own, &inode, progress)
+        }
+        _ => Ok(()),
+    };
+    Crew::of(THREADS, || replica.clone()).run(shards.map(recent_id).filter_map(Result::transpose), work, |_, it| it)
 }
 
 fn compare_entry(replica: &Replica, stale: &Entry, is_covered: bool, scope: &Scope, progress: &Progress) -> Result<()> {
@@ -156,16 +178,18 @@ fn compare_entry(replica: &Replica, stale: &Entry, is_covered: bool, scope: &Sco
         }
         progress.expect(own.size);
     }
-    if own.size == 0 || Index::Blamed.counters(replica, &inode.path)?.data != 0 {
-        progress.advance(own.size);
+    if own.size == 0 { Ok(()) } else { compare_contents(replica, &inode, progress) }
+}
+
+fn compare_contents(replica: &Replica, Inode { id, path, status }: &Inode, progress: &Progress) -> Result<()> {
+    let may_differ = if Index::Blamed.counters(replica, path)?.data == 0 {
+        !contents::are_equal(replica, *id, status.len(), progress)?
+    } else {
+        progress.advance(status.len());
         // Otherwise, the healer might copy only the blocks that the server has changed.
-        if own.digest == USED_SHARD {
-            blame(marks::CONTENTS)?;
-        }
-    } else if !contents::are_equal(replica, own.id, own.size, progress)? {
-        blame(marks::CONTENTS)?;
-    }
-    Ok(())
+        replica.is_shard(status)?
+    };
+    if may_differ { marks::blame(replica, *id, marks::CONTENTS) } else { Ok(()) }
 }
 
 pub fn blame_all(replica: &Replica, only_directories: bool) -> Result<()> {

@@ -74,5 +74,6 @@ pub(super) fn require_none(replica: &Replica) -> Result<()> {
         replica.notes.set(Note::Doubt)?;
         fail!("the resync has left a gap in the image");
     }
+    _ = reserve_holes(&replica.root);
     replica.notes.defects().remove(Defect::Gaps)
 }

@@ -87,25 +87,41 @@ fn without_a_list_the_marked_shards_are_compared_and_little_is_sent() {
     pair.assert_both_have(&pair.manifest("node01"));
 }
 
+/// As after the return to a recent snapshot, node02 lacks writes that it has synced. No index and no list has them.
 #[test]
 #[ignore = "needs root and GlusterFS, see README.md"]
-fn a_deleted_file_becomes_reserved_space_on_both_bricks_also_if_one_was_away() {
+fn a_shard_that_has_changed_since_the_checkpoint_is_compared_whole() {
+    let pair = serve(true);
+    let checkpoint = pair.sh("date +%s").parse().unwrap();
+    with_server(&pair, "xfs_io -d -c 'pwrite -q -b 1m -S 0x55 1m 62m' -c fsync /mnt/files/file; await is_closed");
+    let lose = "for shard in $(grep -l UUUUUUUU .shard/*); do xfs_io -c 'pwrite -q -S 1 8m 4k' -c fsync $shard; done";
+    pair.on_brick("node02", lose);
+    while_away(&pair, "xfs_io -d -c 'pwrite -q 20m 4k' -c fsync /mnt/files/file");
+    heal(&pair, Compare::OthersAndSince(checkpoint));
+    pair.assert_both_have(&pair.manifest("node01"));
+}
+
+fn assert_resyncs_a_deletion(is_listed: bool) {
     // With a part of a MiB at each end, and the log.
     const DELETE: &str = "before=$(written node01); rm /mnt/files/file
         await eval 'sync -f /mnt/files; (($(written node01) < before - 60))'";
-    for is_listed in [true, false] {
-        let pair = serve(is_listed);
-        pair.sh("head -c 3M /dev/urandom | tee /run/kept >/mnt/files/kept; sync /mnt/files/kept");
-        while_away(&pair, DELETE);
-        let [_, written] = heal(&pair, Compare::Nothing);
-        assert!(written < MIB, "{written}");
-        let surplus = pair.sh("echo $(($(written node02) - $(written node01)))");
-        assert!(surplus.parse::<i64>().unwrap().abs() < 8, "{surplus}");
-        assert_eq!(pair.sh("find /srv/node0?/brick/.shard -type f -printf '%b\\n' | awk '$1 < 32768'"), "");
-        pair.assert_both_have(&pair.manifest("node01"));
-        with_server(&pair, "kill -s CONT $server; image agent stop");
-        in_image(&pair, "cmp kept /run/kept");
-    }
+    let pair = serve(is_listed);
+    pair.sh("head -c 3M /dev/urandom | tee /run/kept >/mnt/files/kept; sync /mnt/files/kept");
+    while_away(&pair, DELETE);
+    let [_, written] = heal(&pair, Compare::Nothing);
+    assert!(written < MIB, "{written}");
+    let surplus = pair.sh("echo $(($(written node02) - $(written node01)))");
+    assert!(surplus.parse::<i64>().unwrap().abs() < 8, "{surplus}");
+    assert_eq!(pair.sh("find /srv/node0?/brick/.shard -type f -printf '%b\\n' | awk '$1 < 32768'"), "");
+    pair.assert_both_have(&pair.manifest("node01"));
+    with_server(&pair, "kill -s CONT $server; image agent stop");
+    in_image(&pair, "cmp kept /run/kept");
+}
+
+#[test]
+#[ignore = "needs root and GlusterFS, see README.md"]
+fn a_deleted_file_becomes_reserved_space_on_both_bricks_also_if_one_was_away() {
+    assert_resyncs_a_deletion(true);
 }
 
 #[test]
@@ -114,4 +130,14 @@ fn an_inspection_reserves_the_space_that_a_crash_has_left_free() {
     let pair = with_image();
     pair.on_brick("node01", "fallocate --punch-hole --offset 1M --length 2M .shard/*.9; tasks node01 inspect");
     assert_eq!(pair.on_brick("node01", "echo $(($(stat -c %b .shard/*.9) / 2048))"), "16");
+}
+
+mod soak {
+    use super::*;
+
+    #[test]
+    #[ignore = "needs root and GlusterFS, see README.md"]
+    fn a_deletion_is_also_resynced_without_a_list() {
+        assert_resyncs_a_deletion(false);
+    }
 }

@@ -13,7 +13,7 @@ enum Reach {
     Complete,
     /// They may have differed before it began.
     Partial,
-    /// A change has failed, perhaps on only one brick. The daemon may not have noticed that yet.
+    /// A change has failed, perhaps on only one brick. The note cannot show whether a resync has covered that.
     Broken,
 }
 
@@ -67,11 +67,9 @@ impl Changes {
 
     fn may_forget(&mut self) -> bool {
         let is_together = self.is_together();
-        self.reach = match (self.reach, is_together) {
-            (Reach::Broken, false) => Reach::Partial,
-            (Reach::Partial, true) => Reach::Complete,
-            (same, _) => same,
-        };
+        if is_together && self.reach == Reach::Partial {
+            self.reach = Reach::Complete;
+        }
         is_together || self.reach != Reach::Complete
     }
 
@@ -124,8 +122,8 @@ mod tests {
     }
 
     #[test]
-    fn a_failure_voids_the_list_until_the_next_resync_has_ended() {
+    fn a_failure_voids_the_list_for_good() {
         assert_eq!(listed_after("+", "1!c3-c5"), None);
-        assert_eq!(listed_after("+", "1!-c+c3-c"), Some(vec![3]));
+        assert_eq!(listed_after("+", "1!-c+c3-c"), None);
     }
 }

@@ -17,6 +17,7 @@ const WARM: Age = Age { idle: seconds(10), open: seconds(60) };
 
 #[derive(Clone, Copy)]
 pub struct Age {
+    /// Since its last write, or since it was opened.
     pub idle: Duration,
     pub open: Duration,
 }

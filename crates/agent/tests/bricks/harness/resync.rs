@@ -18,6 +18,8 @@ pub enum Compare {
     Since(u64),
     /// As after a power cut with an image: the indices show which shards differ.
     Others,
+    /// The same, and the shards that have changed since this time.
+    OthersAndSince(u64),
     All,
 }
 
@@ -57,11 +59,13 @@ impl<'a> Resync<'a> {
     #[track_caller]
     pub fn mark(&mut self) -> &mut Self {
         let id = self.id;
-        let trust = if matches!(self.compare, Compare::Others) { "trust-indices" } else { "" };
+        let trust =
+            if matches!(self.compare, Compare::Others | Compare::OthersAndSince(_)) { "trust-indices" } else { "" };
         let (blanks, compare) = match self.compare {
             Compare::Nothing => ("", String::new()),
             Compare::Since(time) => ("add-blanks", format!("compare,{id},{time},confirmed blame-dirty")),
             Compare::Others => (trust, format!("compare,{id},0,confirmed blame-dirty")),
+            Compare::OthersAndSince(time) => (trust, format!("compare,{id},{time},confirmed blame-dirty")),
             Compare::All => ("add-blanks", format!("compare,{id},0,proof{id} blame-dirty")),
         };
         self.step(&format!("tasks node02 {blanks} mend,{id} hand-over-dirty hand-over-blame sync"));

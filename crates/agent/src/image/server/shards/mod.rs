@@ -58,7 +58,8 @@ struct Shard {
 struct Entry {
     shard: Arc<Shard>,
     opened: Instant,
-    used: Instant,
+    /// Reads do not count, because they do not keep GlusterFS from clearing the dirty mark.
+    written: Instant,
 }
 
 pub struct Shards {
@@ -87,6 +88,7 @@ impl Shards {
     pub fn write(&self, transfers: &mut Transfers, offset: u64, data: &[u8], is_synced: bool) -> Result<()> {
         Piece::all(offset, data.len()).try_for_each(|(piece, part)| {
             self.with_file(piece.shard, |shard, file| {
+                self.table.lock().entry(piece.shard).and_modify(|it| it.written = Instant::now());
                 self.discards.lock().cancel(&piece);
                 let write =
                     || transfers.write_all_at(file, &data[part.clone()], piece.bytes.start, is_synced).at("write");
@@ -132,7 +134,7 @@ impl Shards {
         loop {
             sleep(TICK);
             let keeps_warm = self.settings.guard == Guard::Daemon && self.changes.lock().is_together();
-            let age = |it: &Entry| Age { idle: it.used.elapsed(), open: it.opened.elapsed() };
+            let age = |it: &Entry| Age { idle: it.written.elapsed(), open: it.opened.elapsed() };
             let ages = self.table.lock().iter().map(|(number, it)| (*number, age(it))).collect();
             _ = if self.is_paused() {
                 self.close_all()
@@ -192,12 +194,10 @@ impl Shards {
         loop {
             let (mut table, now) = (self.table.lock(), Instant::now());
             if table.len() < MOST_OPEN || table.contains_key(&number) {
-                let new = || Entry { shard: Arc::new(Shard { number, ..Shard::default() }), opened: now, used: now };
-                let entry = table.entry(number).or_insert_with(new);
-                entry.used = now;
-                return Arc::clone(&entry.shard);
+                let new = || Entry { shard: Arc::new(Shard { number, ..Shard::default() }), opened: now, written: now };
+                return Arc::clone(&table.entry(number).or_insert_with(new).shard);
             }
-            let oldest = table.iter().min_by_key(|it| it.1.used).map(|it| *it.0);
+            let oldest = table.iter().min_by_key(|it| it.1.written).map(|it| *it.0);
             drop(table);
             _ = self.close_each(oldest.into_iter().collect());
         }
