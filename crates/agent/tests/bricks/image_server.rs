@@ -85,17 +85,18 @@ fn a_killed_server_is_noticed_and_loses_nothing_that_was_synced() {
     pair.assert_both_have(&pair.manifest("node01"));
 }
 
+fn assert_kills_a_hung_server(action: &str, status: &str) {
+    let pair = crate::images::with_image();
+    let script =
+        format!("echo kept >/mnt/files/file; sync /mnt/files/file; kill -s STOP $server; status image agent {action}");
+    assert_eq!(while_mounted(&pair, &script), [status]);
+    assert_eq!(in_image(&pair, "cat file"), "kept");
+}
+
 #[test]
 #[ignore = "needs root and GlusterFS, see README.md"]
-fn a_hung_server_is_killed_by_a_monitor_and_by_a_stop() {
-    let pair = crate::images::with_image();
-    for (action, status) in [("monitor", "1"), ("stop", "0")] {
-        let script = format!(
-            "echo {action} >/mnt/files/file; sync /mnt/files/file; kill -s STOP $server; status image agent {action}"
-        );
-        assert_eq!(while_mounted(&pair, &script), [status]);
-        assert_eq!(in_image(&pair, "cat file"), action);
-    }
+fn a_monitor_kills_a_hung_server() {
+    assert_kills_a_hung_server("monitor", "1");
 }
 
 #[test]
@@ -115,4 +116,14 @@ fn a_paused_server_syncs_and_closes_its_shards_and_holds_requests_back() {
     let script = "put one; kill -s TSTP $server; await is_closed
         put two & sleep 1; has node01; kill -s CONT $server; wait $!; has node02";
     assert_eq!(while_mounted(&with_image(), script), ["one", "two"]);
+}
+
+mod soak {
+    use super::*;
+
+    #[test]
+    #[ignore = "needs root and GlusterFS, see README.md"]
+    fn a_stop_kills_a_hung_server() {
+        assert_kills_a_hung_server("stop", "0");
+    }
 }

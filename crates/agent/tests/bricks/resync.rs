@@ -117,13 +117,17 @@ fn a_checkpoint_covers_only_the_contents_of_older_files() {
     Resync::new(&pair, Compare::All).assert_copies();
 }
 
-#[test]
-#[ignore = "needs root and GlusterFS, see README.md"]
-fn the_holes_of_a_terabyte_stay_holes() {
-    let pair = Pair::start();
-    pair.write_alone(
-        "truncate -s 1T large; for at in 0 7G 1023G; do echo data | dd of=large bs=1 seek=$at conv=notrunc; done",
-    );
-    Resync::new(&pair, Compare::Nothing).assert_copies();
-    assert!(pair.on_brick("node02", "du -k large | awk '{ print $1 }'").parse::<u32>().unwrap() < 1024);
+mod soak {
+    use super::*;
+
+    #[test]
+    #[ignore = "needs root and GlusterFS, see README.md"]
+    fn the_holes_of_a_terabyte_stay_holes() {
+        let pair = Pair::start();
+        pair.write_alone(
+            "truncate -s 1T large; for at in 0 7G 1023G; do echo data | dd of=large bs=1 seek=$at conv=notrunc; done",
+        );
+        Resync::new(&pair, Compare::Nothing).assert_copies();
+        assert!(pair.on_brick("node02", "du -k large | awk '{ print $1 }'").parse::<u32>().unwrap() < 1024);
+    }
 }
