@@ -7,6 +7,7 @@ mod layout;
 mod notes;
 mod rehearsal;
 mod resync;
+mod snapshots;
 mod system;
 mod verify;
 

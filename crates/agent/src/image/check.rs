@@ -12,7 +12,8 @@ use super::filesystem::mount_files;
 use super::places::Places;
 use super::{PROGRAM, client, header, loop_device};
 use crate::error::{Outcome, Result, fail};
-use crate::system::commands::{Run, command, wait_within};
+use crate::layout::header::Filesystem;
+use crate::system::commands::{command, wait_within};
 use crate::system::files;
 use crate::system::time::{seconds, within};
 
@@ -52,10 +53,18 @@ pub fn record_check(places: &Places, has_passed: bool) -> Result<()> {
     header::change(places, |header| header.needs_check = !has_passed)
 }
 
+/// The program and its options. It exits with 1 if it finds damage that it is not to repair.
+pub fn checker(kind: Filesystem, repairs: bool) -> (&'static str, &'static [&'static str]) {
+    match kind {
+        Filesystem::Xfs => ("xfs_repair", if repairs { &[] } else { &["-n"] }),
+        Filesystem::Btrfs => ("btrfs", if repairs { &["check", "--repair"] } else { &["check", "--readonly"] }),
+    }
+}
+
 /// Only a mount can do that.
 pub fn replay_log(places: &Places, root: &Path) -> Result<()> {
-    mount_files(places, root, false)?;
-    command!("umount", "--no-canonicalize", root).run()?;
+    let mounted = mount_files(places, root, false);
+    places.unmount().and(mounted)?;
     within(seconds(5), || !loop_device::is_in_use(places));
     Ok(())
 }
@@ -68,8 +77,9 @@ pub fn check_before_use(places: &Places, root: &Path, is_urgent: bool) -> Result
     replay_log(places, root)?;
     let path = places.run.join("check.log");
     let log = File::create(&path).at(&path)?;
-    let mut check = command!("xfs_repair", "-n", &places.device);
-    let mut check = check.stdout(log.try_clone()?).stderr(log).spawn().at("xfs_repair")?;
+    let (name, options) = checker(header::read(places)?.filesystem(), false);
+    let mut check = command!(name);
+    let mut check = check.args(options).arg(&places.device).stdout(log.try_clone()?).stderr(log).spawn().at(name)?;
     if is_urgent && last != Some(LastCheck::Damaged) && wait_within(&mut check, URGENT_CHECK).is_none() {
         // The mount needs the device, so the check must have ended.
         check.kill()?;

@@ -2,7 +2,6 @@
 
 use std::ffi::{OsStr, OsString};
 use std::fs;
-use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use brick::{Brick, Name, ROOT};
@@ -16,9 +15,9 @@ use super::jobs::{report, report_share};
 use super::places::Places;
 use super::server::Server;
 use super::session::{with_device, with_files, with_sharded_volume};
-use super::{header, loop_device};
+use super::{btrfs, header, loop_device, xfs};
 use crate::error::{Outcome, Result, fail};
-use crate::layout::header::{Header, ImageState};
+use crate::layout::header::{Filesystem, Header, ImageState, SnapshotCounts};
 use crate::layout::{FOLDER, Image, SHARD_BYTES, SHARDS, SHARDS_ID, blanks};
 use crate::system::commands::{Run, command};
 use crate::system::crew::Crew;
@@ -27,10 +26,16 @@ use crate::system::time::seconds;
 
 /// Each new shard waits for the disks several times.
 const THREADS: usize = 4;
-/// XFS needs two groups of at least this size.
-const LEAST_GROUP_BYTES: u64 = 16 << 20;
 /// These are at the root of a volume, but belong to GlusterFS or to the image.
 pub const INTERNAL: [&str; 3] = [FOLDER, SHARDS, ".trashcan"];
+
+/// What the spec says about an image.
+pub struct Shape<'a> {
+    pub size: u64,
+    /// A new image has btrfs with them, and XFS without.
+    pub snapshots: Option<SnapshotCounts>,
+    pub outline: &'a [&'a str],
+}
 
 pub fn is_internal(name: &OsStr) -> bool {
     INTERNAL.iter().any(|it| name == *it)
@@ -84,7 +89,7 @@ fn add_shards(places: &Places, id: Uuid, start: u64, end: u64) -> Result<()> {
 }
 
 /// Formats only an image whose header says that it is new. Any earlier attempt may have been interrupted.
-pub fn create(volume: &str, size: u64, state: ImageState) -> Result<()> {
+pub fn create(volume: &str, &Shape { size, snapshots, .. }: &Shape<'_>, state: ImageState) -> Result<()> {
     let places = Places::of_job(volume);
     let is_new = || header::read(&places).map(|it| it.state == ImageState::New);
     with_sharded_volume(&places, || {
@@ -105,35 +110,24 @@ pub fn create(volume: &str, size: u64, state: ImageState) -> Result<()> {
         drop(lock);
         with_device(&places, || {
             if is_new()? {
-                make_file_system(&places, size, state)?;
+                make_file_system(&places, size, snapshots, state)?;
             }
             end_claim(&places, false)
         })
     })
 }
 
-fn make_file_system(places: &Places, size: u64, state: ImageState) -> Result<()> {
+fn make_file_system(places: &Places, size: u64, snapshots: Option<SnapshotCounts>, state: ImageState) -> Result<()> {
     report(&places.volume, "formatting")?;
-    let (root, layout) = (fs::metadata(places.sharded()).at(places.sharded())?, places.run.join("root.proto"));
     // The root directory gets the owner and the mode that the volume's has.
-    files::write(&layout, format!("-\n0 0\nd--{:03o} {} {}\n$\n", root.mode() & 0o777, root.uid(), root.gid()))?;
-    // XFS keeps the size of its groups when it grows, and a mount reads each one. So the first is as large as it can be.
-    let geometry = format!("size={size},agsize={}", size.saturating_sub(LEAST_GROUP_BYTES).min(1 << 39));
-    let mut mkfs = command!("mkfs.xfs", "-q", "-f", "-K", "-d", geometry, "-l", "agnum=0", "-p", layout);
-    // Newer features would keep an older node from mounting it.
-    mkfs.args(common_features(places)).arg(&places.device).run()?;
-    header::change(places, |header| (header.state, header.size) = (state, size))
+    let owner = fs::metadata(places.sharded()).at(places.sharded())?;
+    (if snapshots.is_some() { btrfs::format } else { xfs::format })(places, size, &owner)?;
+    header::change(places, |header| (header.state, header.size, header.snapshots) = (state, size, snapshots))
 }
 
-/// xfsprogs has a file with the features of each long-term kernel. Debian 12 cannot read its own, and needs none.
-fn common_features(places: &Places) -> &'static [&'static str] {
-    let options = &["-c", "options=/usr/share/xfsprogs/mkfs/lts_5.15.conf"];
-    if command!("mkfs.xfs", "-N", "-f").args(options).arg(&places.device).run().is_ok() { options } else { &[] }
-}
-
-pub fn adjust(volume: &str, size: u64, outline: &[&str]) -> Result<()> {
+pub fn adjust(volume: &str, &Shape { size, snapshots, outline }: &Shape<'_>) -> Result<()> {
     with_files(volume, |places, root| {
-        let old_size = header::read(places)?.size;
+        let (old_size, kind) = header::read(places).map(|it| (it.size, it.filesystem()))?;
         if old_size < size {
             if loop_device::lacks_server(places)? {
                 fail!(Refused: "release 0.3 has mounted the image on volume {volume}, which grows only after `bricklayer service restart`");
@@ -142,11 +136,15 @@ pub fn adjust(volume: &str, size: u64, outline: &[&str]) -> Result<()> {
             let allocated = header::allocated(places)?;
             Server::grow(places, allocated)?;
             loop_device::await_size(places, allocated)?;
-            command!("xfs_growfs", "-d", root).run()?;
+            match kind {
+                Filesystem::Xfs => command!("xfs_growfs", "-d", root).run()?,
+                Filesystem::Btrfs => command!("btrfs", "filesystem", "resize", "max", root).run()?,
+            };
             files::sync_file_system(root)?;
         }
         header::change(places, |header| {
             header.size = header.size.max(size);
+            header.snapshots = header.snapshots.map(|before| snapshots.unwrap_or(before));
             header.outline = outline.iter().map(ToString::to_string).collect();
         })
     })

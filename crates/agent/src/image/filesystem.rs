@@ -15,8 +15,9 @@ use super::loop_device::{self, is_attached};
 use super::moves::Direction;
 use super::places::Places;
 use super::server::{Guard, Server};
+use super::{btrfs, xfs};
 use crate::error::{Error, Kind, Outcome, Result, fail};
-use crate::layout::header::Claim;
+use crate::layout::header::{Claim, Filesystem};
 use crate::system::commands::{Run, command};
 use crate::system::time::{seconds, within};
 use crate::system::{files, processes};
@@ -64,24 +65,27 @@ pub fn take_image(places: &Places, holder: Holder<'_>, guard: Guard) -> Result<F
     loop_device::attach(places, &file, is_job)
 }
 
+/// btrfs has nothing like `wsync`.
 pub fn mount_files(places: &Places, root: &Path, wsync: bool) -> Result<()> {
-    // The kernel may still have the file system from before a failed unmount.
-    let mut options = if wsync { "nouuid,discard,wsync" } else { "nouuid,discard" }.to_owned();
-    // With this context, the service needs the same permissions as on a plain volume.
-    if Path::new("/sys/fs/selinux/enforce").exists() {
-        options += ",context=system_u:object_r:fusefs_t:s0";
-    }
-    let mount = || command!("mount", "--no-canonicalize", "-t", "xfs", "-o", &options, &places.device, root).run();
+    let kind = header::read(places)?.filesystem();
+    let mount = || match kind {
+        Filesystem::Xfs => xfs::mount(places, root, wsync),
+        Filesystem::Btrfs => btrfs::mount(places, root),
+    };
     if mount().is_ok() {
         return Ok(());
     }
     // A brick may have been away during the first attempt.
     require_volume(places)?;
-    let has_xfs = || files::read_text("/proc/filesystems").split_whitespace().any(|it| it == "xfs");
+    let is_known = || files::read_text("/proc/filesystems").split_whitespace().any(|it| it.parse() == Ok(kind));
+    // Before Linux 6.7, btrfs refuses a file system that the kernel still has from before a failed unmount.
+    let is_duplicate = |error: &Error| error.to_string().contains("File exists");
     match mount() {
         // Any other kind means that `mount` has not started.
-        Err(error) if error.kind == Kind::Other && root.is_dir() && has_xfs() => Err(unmountable(places, &error)),
-        other => other.map(drop),
+        Err(error) if error.kind == Kind::Other && root.is_dir() && is_known() && !is_duplicate(&error) => {
+            Err(unmountable(places, &error))
+        }
+        other => other,
     }
 }
 
@@ -103,7 +107,7 @@ fn require_volume(places: &Places) -> Result<()> {
 
 /// Spares this process. Sends no request to the file system, which may have shut down.
 pub fn signal_users(places: &Places, signal: Signal) {
-    processes::signal_users(signal, |mount| mount.source == places.device);
+    processes::signal_users(signal, places.is_own());
 }
 
 fn try_to_unmount(places: &Places, options: &[&str]) -> bool {

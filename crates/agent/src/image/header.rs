@@ -42,7 +42,7 @@ pub fn read(places: &Places) -> Result<Header> {
 
 pub fn write(places: &Places, mut header: Header) -> Result<()> {
     header.serial += 1;
-    let (page, copy) = (header.encode()?, places.run.join("header"));
+    let (page, copy) = (header.encode()?, places.header_copy());
     files::remove(&copy)?;
     let disk = files::open(places.disk(), OFlags::WRONLY)?;
     disk.write_all_at(&page, 0).at(places.disk())?;

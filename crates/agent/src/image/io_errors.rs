@@ -27,7 +27,10 @@ const SYNC_LIMIT: Duration = seconds(5);
 fn note_io_error(places: &Places) -> Result<()> {
     let Some(root) = places.mounted_root() else { return Ok(()) };
     let has_lost_server = Server::of(places).is_none() && !loop_device::lacks_server(places)?;
-    if has_lost_server || files::sync_file_system(root).is_err() {
+    // After an error, btrfs takes no more writes, and so has nothing to sync.
+    let is_read_only =
+        || places.mounts().iter().any(|it| it.options.split(',').any(|it| matches!(it, "ro" | "emergency_ro")));
+    if has_lost_server || files::sync_file_system(root).is_err() || is_read_only() {
         files::touch(places.failure_note())?;
     }
     Ok(())

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::create::{adjust, create};
+use super::create::{Shape, adjust, create};
 use super::moves::{self, Direction};
 use super::places::Places;
 use super::{PROGRAM, reserve};
@@ -12,9 +12,9 @@ use crate::layout::header::ImageState;
 use crate::system::{files, units};
 
 pub enum Task<'a> {
-    Create { state: ImageState, size: u64, outline: &'a [&'a str] },
+    Create(ImageState, Shape<'a>),
     Reserve { brick: &'a Path, size: u64 },
-    Adjust { size: u64, outline: &'a [&'a str] },
+    Adjust(Shape<'a>),
     Move { direction: Direction, equal_at: Option<&'a str> },
     RemoveFiles,
     RemoveImage,
@@ -23,12 +23,12 @@ pub enum Task<'a> {
 impl<'a> Task<'a> {
     pub fn parse(words: &'a [&'a str]) -> Option<Self> {
         Some(match *words {
-            ["create", state @ ("live" | "spare"), size, ref outline @ ..] => {
+            ["create", state @ ("live" | "spare"), ref shape @ ..] => {
                 let state = if state == "live" { ImageState::Live } else { ImageState::Spare };
-                Self::Create { state, size: size.parse().ok()?, outline }
+                Self::Create(state, parse_shape(shape)?)
             }
             ["reserve", brick, size] => Self::Reserve { brick: Path::new(brick), size: size.parse().ok()? },
-            ["adjust", size, ref outline @ ..] => Self::Adjust { size: size.parse().ok()?, outline },
+            ["adjust", ref shape @ ..] => Self::Adjust(parse_shape(shape)?),
             ["move", direction, version] => {
                 Self::Move { direction: direction.parse().ok()?, equal_at: (version != "-").then_some(version) }
             }
@@ -40,17 +40,26 @@ impl<'a> Task<'a> {
 
     fn run(&self, volume: &str) -> Result<()> {
         match *self {
-            Self::Create { state, size, outline } => {
-                create(volume, size, state)?;
-                adjust(volume, size, outline)
+            Self::Create(state, ref shape) => {
+                create(volume, shape, state)?;
+                adjust(volume, shape)
             }
             Self::Reserve { brick, size } => reserve::reserve(volume, brick, size),
-            Self::Adjust { size, outline } => adjust(volume, size, outline),
+            Self::Adjust(ref shape) => adjust(volume, shape),
             Self::Move { direction, equal_at } => moves::move_files(volume, direction, equal_at),
             Self::RemoveFiles => moves::remove_plain_copy(volume),
             Self::RemoveImage => moves::remove_image(volume),
         }
     }
+}
+
+fn parse_shape<'a>(words: &'a [&'a str]) -> Option<Shape<'a>> {
+    let (snapshots, words) = match words {
+        ["--snapshots", counts, rest @ ..] => (Some(counts.parse().ok()?), rest),
+        _ => (None, words),
+    };
+    let (size, outline) = words.split_first()?;
+    Some(Shape { size: size.parse().ok()?, snapshots, outline })
 }
 
 fn failure_note(volume: &str) -> PathBuf {

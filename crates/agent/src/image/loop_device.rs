@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use rustix::fs::{CWD, FileType, Mode, OFlags, makedev, minor, mknodat};
 use rustix::io::Errno;
 
+use super::btrfs;
 use super::places::Places;
 use super::server::FILE_PREFIX;
 use crate::error::{Outcome, Result, fail};
@@ -69,19 +70,21 @@ pub fn is_attached(places: &Places) -> Result<bool> {
     Ok(settings_of(places)?.is_some())
 }
 
+/// The file system must be mounted.
 pub fn tune(places: &Places) -> Result<()> {
     let Some(folder) = settings_of(places)? else { fail!("the image on volume {} is not attached", places.volume) };
-    let set = |name: &str, value: &str| files::write(folder.join(name), value);
-    set("queue/read_ahead_kb", "4096")?;
+    let cache = btrfs::cache_settings(&folder)?.unwrap_or_else(|| folder.join("bdi"));
+    let set = |name: &str, value: &str| files::write(cache.join(name), value);
+    set("read_ahead_kb", "4096")?;
     let threshold = |line: &str| line.strip_prefix("nr_dirty_threshold ")?.parse::<usize>().ok();
     let Some(pages) = read("/proc/vmstat")?.lines().find_map(threshold) else {
         fail!("/proc/vmstat lacks nr_dirty_threshold");
     };
     let percent = 100 * MOST_DIRTY_BYTES / (pages * rustix::param::page_size()).max(1);
     // While the image stalls, the rest of the node must still be able to write.
-    set("bdi/max_ratio", &percent.clamp(1, 50).to_string())?;
-    if folder.join("bdi/strict_limit").exists() {
-        set("bdi/strict_limit", "1")?;
+    set("max_ratio", &percent.clamp(1, 50).to_string())?;
+    if cache.join("strict_limit").exists() {
+        set("strict_limit", "1")?;
     }
     Ok(())
 }

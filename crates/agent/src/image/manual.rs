@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use signal_hook::consts::SIGINT;
 
-use super::check::{record_check, replay_log};
+use super::check::{checker, record_check, replay_log};
 use super::claim::{self, Holder};
 use super::filesystem::end_claim;
 use super::places::Places;
@@ -51,8 +51,8 @@ pub fn release(volume: &str) -> Result<()> {
     })
 }
 
-/// If the log cannot be replayed, `xfs_repair` explains what else to do.
-pub fn repair(volume: &str, options: &[&str]) -> Result<()> {
+/// Without options for a repair, it only checks. If the log cannot be replayed, the program explains what else to do.
+pub fn check(volume: &str, repair_options: Option<&[&str]>) -> Result<()> {
     let places = Places::of_job(volume);
     let repair = || {
         let root = places.run.join("files");
@@ -61,9 +61,11 @@ pub fn repair(volume: &str, options: &[&str]) -> Result<()> {
             Err(error) if !matches!(error.kind, Kind::Other | Kind::Unmountable) => return Err(error),
             _ => {}
         }
-        let status = user_program("xfs_repair").args(options).arg(&places.device).call()?;
-        // With `-n`, 1 means damage. Any other failure shows nothing about the file system.
-        if status == 0 || (status == 1 && options == ["-n"]) {
+        let (name, options) = checker(header::read(&places)?.filesystem(), repair_options.is_some());
+        let status =
+            user_program(name).args(options).args(repair_options.unwrap_or_default()).arg(&places.device).call()?;
+        // Any other failure shows nothing about the file system.
+        if status == 0 || (status == 1 && repair_options.is_none()) {
             record_check(&places, status == 0)?;
         }
         if status == 0 {

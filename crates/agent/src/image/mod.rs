@@ -2,6 +2,7 @@
 //! the command line.
 
 mod agent;
+pub mod btrfs;
 mod check;
 mod claim;
 mod client;
@@ -11,7 +12,7 @@ mod create;
 pub mod extents;
 mod filesystem;
 pub mod graph;
-mod header;
+pub mod header;
 mod io_errors;
 mod jobs;
 pub mod loop_device;
@@ -23,7 +24,8 @@ mod record;
 mod reserve;
 pub mod server;
 mod service;
-mod session;
+pub mod session;
+mod xfs;
 
 use std::path::Path;
 
@@ -31,6 +33,7 @@ use self::jobs::Task;
 use self::places::Places;
 use crate::error::{Kind, Result};
 use crate::layout::key_blocks::find_damage;
+use crate::snapshots;
 use crate::system::commands::{Run, user_program};
 use crate::system::{log, say};
 
@@ -40,7 +43,7 @@ const USAGE: &str = "\
 usage: image mount VOLUME DIRECTORY   mount the image without Pacemaker
        image unmount VOLUME
        image release VOLUME           forget the node that has last mounted it
-       image check|repair VOLUME      run xfs_repair, while nothing has it mounted";
+       image check|repair VOLUME      check or repair the file system, while nothing has it mounted";
 
 pub fn main(arguments: &[&str]) -> Result<()> {
     if let ["job" | "run" | "release" | "check" | "repair", _, ..] = arguments {
@@ -63,8 +66,9 @@ pub fn main(arguments: &[&str]) -> Result<()> {
         ["mount", volume, directory] => manual::mount(volume, directory),
         ["unmount", volume, ..] => manual::unmount(volume),
         ["release", volume, ..] => manual::release(volume),
-        ["check", volume, ..] => manual::repair(volume, &["-n"]),
-        ["repair", volume, ref options @ ..] => manual::repair(volume, options),
+        ["check", volume, ..] => manual::check(volume, None),
+        ["repair", volume, ref options @ ..] => manual::check(volume, Some(options)),
+        [snapshots::COMMAND, volume, ref rest @ ..] => snapshots::main(volume, rest),
         [server::COMMAND, volume, image, guard, run] => {
             guard.parse().map_or_else(|_| usage(), |it| server::serve(volume, image, it, run))
         }

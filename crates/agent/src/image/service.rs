@@ -18,6 +18,7 @@ use crate::daemon::VolumeMount;
 use crate::error::{Outcome, Result, fail};
 use crate::layout::header::{Claimant, ImageState};
 use crate::notes::{Note, Notes};
+use crate::snapshots::keeper;
 use crate::system::time::seconds;
 use crate::system::{calls, files, log, mounts, processes};
 
@@ -48,9 +49,7 @@ impl ServiceMount {
 
     pub fn is_present(&self) -> Result<bool> {
         let places = &self.places;
-        Ok(loop_device::is_attached(places)?
-            || places.mounted_root().is_some()
-            || mounts::is_mounted(&places.sharded()))
+        Ok(loop_device::is_attached(places)? || !places.mounts().is_empty() || mounts::is_mounted(&places.sharded()))
     }
 
     pub fn is_by_hand(&self) -> bool {
@@ -96,13 +95,22 @@ impl ServiceMount {
             (header.state, header.equal_at) = (ImageState::Live, String::new());
             Ok(header.needs_check)
         })?;
-        loop_device::tune(places)?;
         if needs_check {
             check_before_use(places, &self.root, is_service)?;
         }
         files::make_folder(&self.root)?;
         mount_files(places, &self.root, wsync)?;
-        require_root(places, &self.root)
+        require_root(places, &self.root)?;
+        loop_device::tune(places)?;
+        self.keep_snapshots();
+        Ok(())
+    }
+
+    /// `status` reports missing snapshots, which are no reason for a restart.
+    fn keep_snapshots(&self) {
+        if mounts::is_mounted(&self.places.top()) {
+            _ = keeper::start_unless_running(&self.places);
+        }
     }
 
     pub fn monitor(&self) -> Result<()> {
@@ -130,6 +138,7 @@ impl ServiceMount {
         fs::read(&version).at(version)?;
         // A full brick or a file that has just vanished is no reason for a restart.
         _ = outline::update(&self.places, &self.root);
+        self.keep_snapshots();
         Ok(())
     }
 
@@ -143,6 +152,7 @@ impl ServiceMount {
     fn take_down(&self) -> Result<()> {
         let (places, notes) = (&self.places, Notes::of(&self.places.volume));
         let _watch = watch_server(places.clone());
+        keeper::dismiss(places)?;
         sync_in_the_end(places)?;
         let is_unmounted = unmount_files(places)?;
         // The server can also have failed during the unmount.

@@ -89,6 +89,20 @@ pub fn with_files<T>(volume: &str, work: impl FnOnce(&Places, &Path) -> Result<T
         outline::update(&service, &root)?;
         return Ok(result);
     }
+    with_job(volume, work)
+}
+
+/// For work beside the files. Unlike for [`with_files`], the caller need not hide its mounts.
+pub fn with_mount<T>(volume: &str, work: impl FnOnce(&Places) -> Result<T>) -> Result<T> {
+    let service = Places::of_service(volume);
+    if service.mounted_root().is_some() {
+        return work(&service);
+    }
+    hide_mounts()?;
+    with_job(volume, |places, _| work(places))
+}
+
+fn with_job<T>(volume: &str, work: impl FnOnce(&Places, &Path) -> Result<T>) -> Result<T> {
     let job = Places::of_job(volume);
     with_sharded_volume(&job, || with_device(&job, || with_own_mount(&job, work)))
 }
@@ -105,7 +119,7 @@ fn with_own_mount<T>(places: &Places, work: impl FnOnce(&Places, &Path) -> Resul
         outline::update(places, &root)?;
         Ok(result)
     });
-    command!("umount", "--no-canonicalize", &root).run()?;
+    places.unmount()?;
     end_claim(places, outcome.is_err())?;
     outcome
 }

@@ -12,7 +12,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use crate::error::{Result, fail};
 use crate::system::files::PAGE;
 
-const FORMAT: u32 = 1;
+/// An image with XFS has the first format, which release 0.3 reads. One with btrfs has this.
+const FORMAT: u32 = 2;
 /// A disk writes one sector completely or not at all.
 pub const HEADER_BYTES: usize = 512;
 
@@ -33,6 +34,9 @@ pub struct Header {
     pub claim: Option<Claim>,
     #[serde(default)]
     pub needs_check: bool,
+    /// How many snapshots are kept. Only btrfs has this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub snapshots: Option<SnapshotCounts>,
     /// The patterns of the files that have a copy beside the image. They are in a second line, after the first sector.
     #[serde(skip)]
     pub outline: Vec<String>,
@@ -47,6 +51,33 @@ pub enum ImageState {
     Live,
     /// The volume has them.
     Spare,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Filesystem {
+    Xfs,
+    Btrfs,
+}
+words!(Filesystem: Xfs "xfs", Btrfs "btrfs");
+
+/// `HOURLY,DAILY,WEEKLY` on the command line.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct SnapshotCounts {
+    pub hourly: u8,
+    pub daily: u8,
+    pub weekly: u8,
+}
+
+impl FromStr for SnapshotCounts {
+    type Err = Malformed;
+
+    fn from_str(text: &str) -> std::result::Result<Self, Malformed> {
+        match text.split(',').map(str::parse).collect::<Vec<_>>()[..] {
+            [Ok(hourly), Ok(daily), Ok(weekly)] => Ok(Self { hourly, daily, weekly }),
+            _ => Err(Malformed),
+        }
+    }
 }
 
 /// `KIND NODE TOKEN`
@@ -73,7 +104,7 @@ impl Header {
         let (equal_at, outline) = Default::default();
         let state = ImageState::New;
         Self {
-            format: FORMAT,
+            format: 1,
             serial: 0,
             state,
             size: 0,
@@ -81,14 +112,23 @@ impl Header {
             equal_at,
             claim: None,
             needs_check: false,
+            snapshots: None,
             outline,
         }
+    }
+
+    pub fn filesystem(&self) -> Filesystem {
+        if self.snapshots.is_some() { Filesystem::Btrfs } else { Filesystem::Xfs }
+    }
+
+    fn own_format(&self) -> u32 {
+        if self.snapshots.is_some() { FORMAT } else { 1 }
     }
 
     /// Takes the start of the file. `None` if that is damaged, or is from a newer release.
     pub fn parse(data: &[u8]) -> Option<Self> {
         let (sector, rest) = data.split_at(data.len().min(HEADER_BYTES));
-        let header = serde_json::from_slice::<Self>(sector).ok().filter(|it| it.format == FORMAT)?;
+        let header = serde_json::from_slice::<Self>(sector).ok().filter(|it| it.format == it.own_format())?;
         Some(Self { outline: String::from_utf8_lossy(rest).split_whitespace().map(str::to_owned).collect(), ..header })
     }
 
@@ -100,8 +140,8 @@ impl Header {
 
     /// The first page of the file.
     pub fn encode(&self) -> Result<Vec<u8>> {
-        let mut page = Vec::new();
-        for (line, end) in [(serde_json::to_string(self)?, HEADER_BYTES), (self.outline.join(" "), PAGE)] {
+        let (mut page, header) = (Vec::new(), Self { format: self.own_format(), ..self.clone() });
+        for (line, end) in [(serde_json::to_string(&header)?, HEADER_BYTES), (self.outline.join(" "), PAGE)] {
             page.extend(line.as_bytes());
             if page.len() >= end {
                 fail!("the paths of the service are too long for the header of its image");
@@ -158,13 +198,16 @@ mod tests {
         for header in [Header { claim: None, needs_check: true, ..header.clone() }, header] {
             assert_eq!(Header::parse(&header.encode().unwrap()), Some(header));
         }
-        let newer = sector(r#"{"format": 2}"#);
+        let with_btrfs = Header { format: 2, snapshots: "24,7,4".parse().ok(), ..Header::new() };
+        assert_eq!(Header::parse(&Header { format: 1, ..with_btrfs.clone() }.encode().unwrap()), Some(with_btrfs));
+        let newer = sector(r#"{"format": 3}"#);
         assert!(Header::is_intact(&newer) && Header::parse(&newer).is_none());
     }
 
     #[test]
     fn zeros_garbage_and_changed_words_are_no_header() {
-        let words = [("live", "lixe"), ("serial", "sxrial"), ("job a", "job_a"), ("}", "} x"), ("9", "[]")];
+        let words =
+            [("live", "lixe"), ("serial", "sxrial"), ("job a", "job_a"), ("}", "} x"), ("9", "[]"), ("1,", "2,")];
         let changed = words.map(|(old, new)| sector(&FIRST_FORM.replace(old, new)));
         for data in changed.iter().chain(&[vec![], vec![0; 512], vec![0xfe; 512], sector("5"), sector("[]")]) {
             assert!(!Header::is_intact(data), "{}", String::from_utf8_lossy(data));

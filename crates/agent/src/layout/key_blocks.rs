@@ -1,7 +1,8 @@
 //! The blocks of an image that each mount needs, and whose damage shows without a second copy.
 //!
-//! They are the header, and those blocks of XFS that never move: its superblock, its root inode and the headers of its
-//! allocation groups. XFS gives each of them a checksum, and writes each as a whole. See `xfs_format.h` in Linux.
+//! They are the header, and those blocks of the file system that never move. XFS has its superblock, its root inode and the
+//! headers of its allocation groups, and btrfs has its superblock. Each has a checksum, and is written as a whole. See
+//! `xfs_format.h` and `btrfs_tree.h` in Linux.
 
 use std::iter;
 use std::path::{Path, PathBuf};
@@ -10,7 +11,7 @@ use crc::{CRC_32_ISCSI, Crc};
 use rustix::fs::OFlags;
 use rustix::io::Errno;
 
-use super::header::{Header, ImageState};
+use super::header::{Filesystem, Header, ImageState};
 use super::{DISK, Image, SHARD_BYTES, SHARDS, id_of};
 use crate::system::files::{self, PAGE};
 
@@ -29,26 +30,30 @@ pub struct KeyBlock {
     checksum: Option<Checksum>,
 }
 
-/// Where a block has a structure of XFS, and where that has its checksum.
 #[derive(Clone, Copy, Debug)]
-struct Checksum {
-    magic: &'static [u8],
-    start: usize,
-    length: usize,
-    at: usize,
+enum Checksum {
+    /// Where a block has a structure, and where that has its checksum.
+    Xfs {
+        magic: &'static [u8],
+        start: usize,
+        length: usize,
+        at: usize,
+    },
+    BtrfsSuperblock,
 }
 
 impl Checksum {
     const fn of_block(magic: &'static [u8], at: usize) -> Self {
-        Self { magic, start: 0, length: PAGE, at }
+        Self::Xfs { magic, start: 0, length: PAGE, at }
     }
 
     fn holds(self, block: &[u8]) -> bool {
-        let Some(data) = block.get(self.start..self.start + self.length).filter(|it| it.len() >= self.at + 4) else {
-            return false;
+        let Self::Xfs { magic, start, length, at } = self else {
+            return block.get(64..72) == Some(b"_BHRfS_M") && block[..4] == CRC32C.checksum(&block[32..]).to_le_bytes();
         };
-        let computed = CRC32C.checksum(&[&data[..self.at], &[0; 4], &data[self.at + 4..]].concat());
-        data.starts_with(self.magic) && data[self.at..self.at + 4] == computed.to_le_bytes()
+        let Some(data) = block.get(start..start + length).filter(|it| it.len() >= at + 4) else { return false };
+        let computed = CRC32C.checksum(&[&data[..at], &[0; 4], &data[at + 4..]].concat());
+        data.starts_with(magic) && data[at..at + 4] == computed.to_le_bytes()
     }
 }
 
@@ -80,10 +85,9 @@ pub fn of_brick(root: &Path) -> impl Iterator<Item = KeyBlock> + use<> {
     let header = KeyBlock { name: "header".to_owned(), path: disk, offset: 0, checksum: None };
     let of_image = move |image| {
         let (header, places) = (header.clone(), Places { shards: shards.clone(), image });
-        let is_formatted =
-            |it: &KeyBlock| it.read().and_then(|it| Header::parse(&it)).is_some_and(|it| it.state != ImageState::New);
+        let formatted = |it: KeyBlock| Header::parse(&it.read()?).filter(|it| it.state != ImageState::New);
         iter::once(header.clone())
-            .chain(iter::once(header).filter(is_formatted).flat_map(move |_| places.clone().of_xfs()))
+            .chain(iter::once(header).filter_map(formatted).flat_map(move |it| places.clone().of(it.filesystem())))
     };
     image.into_iter().flat_map(of_image).filter(|it| it.path.exists())
 }
@@ -104,10 +108,16 @@ impl Places {
         KeyBlock { name: name.into(), path, offset: at % SHARD_BYTES, checksum: Some(checksum) }
     }
 
-    fn of_xfs(self) -> impl Iterator<Item = KeyBlock> {
-        let superblock = self.block("superblock", 0, Checksum::of_block(b"XFSB", 224));
-        let named =
-            iter::once(superblock.clone()).filter_map(|it| it.read()).flat_map(move |it| self.clone().named_in(&it));
+    fn of(self, kind: Filesystem) -> impl Iterator<Item = KeyBlock> {
+        let superblock = match kind {
+            Filesystem::Xfs => self.block("superblock", 0, Checksum::of_block(b"XFSB", 224)),
+            Filesystem::Btrfs => self.block("superblock", 64 << 10, Checksum::BtrfsSuperblock),
+        };
+        let named = (kind == Filesystem::Xfs)
+            .then(|| superblock.clone())
+            .into_iter()
+            .filter_map(|it| it.read())
+            .flat_map(move |it| self.clone().named_in(&it));
         iter::once(superblock).chain(named)
     }
 
@@ -116,8 +126,12 @@ impl Places {
             |at: usize, bytes: usize| superblock[at..at + bytes].iter().fold(0, |sum, it| sum << 8 | u64::from(*it));
         let (group_bytes, groups, inode_bytes) = (number(4, 4) * number(84, 4), number(88, 4), number(104, 2));
         let (root, page) = (number(56, 8) * inode_bytes, PAGE as u64);
-        let inode =
-            Checksum { magic: b"IN", start: files::length(root % page), length: files::length(inode_bytes), at: 100 };
+        let inode = Checksum::Xfs {
+            magic: b"IN",
+            start: files::length(root % page),
+            length: files::length(inode_bytes),
+            at: 100,
+        };
         let root = self.block("root inode", root - root % page, inode);
         let headers = (0..groups).flat_map(|group| (1..).zip(GROUP_HEADERS).map(move |it| (group, it)));
         iter::once(root).chain(headers.map(move |(group, (sector, (magic, at)))| {

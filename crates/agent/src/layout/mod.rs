@@ -26,6 +26,9 @@ pub const SHARDS: &str = ".shard";
 pub const SHARDS_ID: Uuid = Uuid::from_u128(0xbe31_8638_e8a0_4c6d_977d_7a93_7aa8_4806);
 pub const SHARD_BYTES: u64 = 16 << 20;
 
+/// In an image with btrfs, the subvolume with the files of the service has this name, and a number.
+pub const FILES_SUBVOLUME: &str = "bricklayer-files.";
+
 /// These are relative to the root of a brick. The first two list the files that are blamed, and those that are dirty.
 pub const BLAMED_INDEX: &str = ".glusterfs/indices/xattrop";
 pub const DIRTY_INDEX: &str = ".glusterfs/indices/dirty";

@@ -18,6 +18,7 @@ const LOOP_CTL_ADD: u32 = 0x4C80;
 const LOOP_CTL_REMOVE: u32 = 0x4C81;
 const FICLONERANGE: u32 = 0x4020_940D;
 const FS_IOC_FIEMAP: u32 = 0xC020_660B;
+const BTRFS_IOC_INO_LOOKUP: u32 = 0xD000_9412;
 const PR_SET_IO_FLUSHER: i32 = 57;
 
 fn checked(result: i32) -> io::Result<u32> {
@@ -134,6 +135,16 @@ pub fn share_range(source: &File, offset: u64, length: u64, target: &File) -> io
     let mut range = [u64::from(source.as_raw_fd().cast_unsigned()), offset, length, 0];
     // SAFETY: `struct file_clone_range` consists of these four numbers.
     unsafe { ioctl_with(target, FICLONERANGE, &mut range) }
+}
+
+/// The id of the btrfs subvolume that has this file.
+pub fn subvolume_id(file: &File) -> io::Result<u64> {
+    const ROOT_INODE: u64 = 256;
+    let mut lookup = [0; 512];
+    lookup[1] = ROOT_INODE;
+    // SAFETY: `struct btrfs_ioctl_ino_lookup_args` has the id, an inode, and a name of 4,080 bytes.
+    unsafe { ioctl_with(file, BTRFS_IOC_INO_LOOKUP, &mut lookup) }?;
+    Ok(lookup[0])
 }
 
 /// `struct fiemap_extent`

@@ -13,6 +13,8 @@ pub struct Mount {
     pub id: u64,
     /// The major and the minor number.
     pub device: (u32, u32),
+    /// The folder of the file system that is mounted.
+    pub root: PathBuf,
     pub path: PathBuf,
     pub kind: String,
     pub source: PathBuf,
@@ -36,11 +38,12 @@ pub fn of_process(process: impl Display) -> Vec<Mount> {
 
 fn parse(line: &[u8]) -> Option<Mount> {
     let fields: Vec<&[u8]> = line.split(|it| *it == b' ').collect();
-    let [id, _, device, _, path, .., kind, source, options] = fields[..] else { return None };
+    let [id, _, device, root, path, .., kind, source, options] = fields[..] else { return None };
     let text = String::from_utf8_lossy;
     let device = text(device).split_once(':').and_then(|it| Some((it.0.parse().ok()?, it.1.parse().ok()?)))?;
     let (kind, options) = (text(kind).into_owned(), text(options).into_owned());
-    Some(Mount { id: text(id).parse().ok()?, device, path: unescape(path), kind, source: unescape(source), options })
+    let [root, path, source] = [root, path, source].map(unescape);
+    Some(Mount { id: text(id).parse().ok()?, device, root, path, kind, source, options })
 }
 
 /// A backslash precedes the three octal digits of a byte.

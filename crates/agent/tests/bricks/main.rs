@@ -8,4 +8,5 @@ mod image_commands;
 mod image_server;
 mod images;
 mod resync;
+mod snapshots;
 mod verify;

@@ -1,0 +1,120 @@
+//! An image with btrfs, its snapshots and their keeper.
+
+use serde_json::Value;
+
+use crate::harness::Pair;
+use crate::images::in_image;
+
+const SIZE: u32 = 512 << 20;
+/// Mounts the image as a service does, until the script ends.
+const SERVICE: &str = "mkdir -p /mnt/files; export OCF_RESKEY_device=localhost:/data OCF_RESKEY_directory=/mnt/files
+    trap 'cd /; image agent stop' EXIT
+    snapshots() { image snapshots data \"$@\"; }
+    status() { \"$@\" >&2 && echo 0 || echo $?; }
+    fill() { for name in \"${@:2}\"; do head -c \"$1\" /dev/urandom >\"/mnt/files/$name\" || :; done; sync -f /mnt/files; }
+    run=/run/bricklayer/image-data
+    image agent start; await test -e $run/snapshots.json";
+
+pub fn with_btrfs() -> Pair {
+    let pair = Pair::start();
+    pair.sh(&format!("image job data create live --snapshots 24,7,4 {SIZE}"));
+    pair
+}
+
+#[track_caller]
+fn in_service(pair: &Pair, script: &str) -> String {
+    pair.sh(&format!("{SERVICE}\n{script}"))
+}
+
+/// Without the probes. The full hour can add a scheduled one at any time.
+fn listed(pair: &Pair, reason: &str) -> Vec<Value> {
+    let report: Value = serde_json::from_str(&pair.sh("image snapshots data list")).unwrap();
+    report["snapshots"].as_array().unwrap().iter().filter(|it| it["reason"] == reason).cloned().collect()
+}
+
+#[test]
+#[ignore = "needs root and GlusterFS, see README.md"]
+fn a_rollback_brings_the_files_back_and_can_be_undone() {
+    let pair = with_btrfs();
+    let script = "cd /mnt/files; chown nobody .; echo old >file; mkdir .bricklayer-samba; echo a >.bricklayer-samba/passwords
+        printf 1 | snapshots before-update; printf 1 | snapshots before-update; name=$(printf 2 | snapshots before-update)
+        echo new >file; echo b >.bricklayer-samba/passwords
+        as_owner() { setpriv --reuid nobody \"$@\"; }
+        status as_owner btrfs property set $run/snapshots/$name ro false; status as_owner ls $run/top
+        status snapshots rollback $name; status snapshots remove 2020-01-01T00.00.00Z; status snapshots remove ../..";
+    assert_eq!(in_service(&pair, script), "1\n2\n75\n3\n3");
+    let [before] = &listed(&pair, "update")[..] else { panic!("only the second settings are an update") };
+    assert_eq!((&before["settings"], &before["replaced"]["files"]), (&"1".into(), &2.into()));
+    let undo = pair.sh(&format!("image snapshots data rollback {}", before["name"]));
+    assert_eq!(in_image(&pair, "cat file .bricklayer-samba/passwords"), "old\nb");
+    pair.sh(&format!("image snapshots data rollback {undo}"));
+    let left = in_service(&pair, "cat /mnt/files/file; cd $run/top; echo bricklayer-files.*");
+    assert_eq!(left, "new\nbricklayer-files.3");
+    pair.sh("image check data");
+}
+
+#[test]
+#[ignore = "needs root and GlusterFS, see README.md"]
+fn a_flood_fills_the_storage_but_leaves_the_state_before_it() {
+    let pair = with_btrfs();
+    let script = "fill 20M {1..16}; (cd /mnt/files; md5sum * >/run/sums); snapshots take manual
+        fill 20M {1..16}; await grep -q '\"held\":true' $run/snapshots.json";
+    let good = in_service(&pair, script);
+    assert_eq!(listed(&pair, "manual")[0]["held"], true);
+    pair.sh(&format!("image snapshots data rollback {good}"));
+    let script = "cd /mnt/files; md5sum --quiet -c /run/sums; head -c 10M /dev/urandom >more; sync more
+        has_room() { (($(df --output=avail -m . | tail -n 1) > 100)); }
+        snapshots release; await has_room; ls $run/snapshots";
+    assert!(in_service(&pair, script).contains(&good));
+}
+
+#[test]
+#[ignore = "needs root and GlusterFS, see README.md"]
+fn the_mount_grows_and_stops_under_any_name_of_its_device() {
+    let (pair, larger) = (with_btrfs(), SIZE + (64 << 20));
+    // udev does that on a real node.
+    let script = format!(
+        "number=$(stat -c %Lr /dev/bricklayer/data); mount -t tmpfs tmpfs /run/dev --mkdir; mknod /run/dev/loop$number b 7 $number
+        unshare -m sh -c \"mount --bind /run/dev /dev; mknod /dev/btrfs-control c 10 234; btrfs -q device scan /dev/loop$number\"
+        findmnt -n -o SOURCE /mnt/files | grep -c ^/dev/loop
+        image agent monitor; image job data adjust --snapshots 1,0,0 {larger}; df --output=size -B 1 /mnt/files | tail -n 1
+        (cd $run/snapshots; exec sleep 100) & image agent stop; status wait $!; status image agent monitor"
+    );
+    assert_eq!(in_service(&pair, &script), format!("1\n{larger}\n143\n7"));
+    assert!(pair.on_brick("node02", "head -n 1 .bricklayer-image/disk").contains(r#""hourly":1,"#));
+    pair.on_brick("node02", "xfs_io -c 'pwrite -q 66000 1' -c fsync .shard/*.1");
+    assert_eq!(pair.sh("for node in node01 node02; do image damage /srv/$node/brick; done"), "superblock");
+}
+
+mod soak {
+    use super::*;
+
+    #[test]
+    #[ignore = "needs root and GlusterFS, see README.md"]
+    fn steady_changes_push_old_snapshots_out_and_never_fill_the_storage() {
+        let script = "fill 20M {1..8}; snapshots release
+            for round in {1..16}; do head -c 25M /dev/urandom >/mnt/files/hot; snapshots take manual >/dev/null; done
+            fill 100M more; stat -c %s /mnt/files/more; sleep 5; cat $run/snapshots.json";
+        let output = in_service(&with_btrfs(), script);
+        let (size, report) = output.split_once('\n').unwrap();
+        assert_eq!(size, (100 << 20).to_string());
+        assert!(report.contains(r#""evictedLately":true"#) && !report.contains(r#""held":true"#), "{report}");
+    }
+
+    #[test]
+    #[ignore = "needs root and GlusterFS, see README.md"]
+    fn many_overwritten_files_are_a_flood_although_there_is_room() {
+        let pair = with_btrfs();
+        in_service(
+            &pair,
+            "fill 9K {1..300}; snapshots take manual; for _ in 1 2; do fill 9K {1..60}; snapshots take manual; done",
+        );
+        assert!(listed(&pair, "manual").iter().all(|it| it["held"] == false));
+        in_service(
+            &pair,
+            "snapshots release; cd /mnt/files; for name in {1..180}; do fill 9K $name.locked; rm $name; done",
+        );
+        let last = listed(&pair, "manual").pop().unwrap();
+        assert_eq!((&last["held"], &last["replaced"]["files"]), (&true.into(), &180.into()));
+    }
+}
