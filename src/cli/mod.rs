@@ -35,7 +35,7 @@ use options::{GlobalOptions, LogFormat, OutputFormat};
 use crate::cli::commands::simulate;
 use crate::cli::commands::{
     apply, backup, bench, completions, drill, explain, fence, import, init, key, man, node, notify, plan, power,
-    render, runbook, schema, service, status, validate, versions, volume, watch,
+    render, runbook, schema, service, snapshot, status, validate, versions, volume, watch,
 };
 use crate::model::{BUILD, RELEASE};
 use crate::view::{Colour, Ui};
@@ -86,6 +86,7 @@ enum CliCommand {
     Fence(fence::FenceArgs),
     Drill(drill::DrillArgs),
     Backup(backup::BackupArgs),
+    Snapshot(snapshot::SnapshotArgs),
     Spec(versions::SpecArgs),
     Key(key::KeyArgs),
     Notify(notify::NotifyArgs),
@@ -156,6 +157,7 @@ fn main_with(args: impl IntoIterator<Item = OsString>) -> Exit {
         CliCommand::Cluster(args) => block_on(power::run(&args, &mut ui, global)),
         CliCommand::Fence(args) => block_on(fence::run(&args, &mut ui, global)),
         CliCommand::Drill(args) => block_on(drill::run(&args, &mut ui, global)),
+        CliCommand::Snapshot(args) => block_on(snapshot::run(&args, &mut ui, global)),
         CliCommand::Backup(args) => block_on(backup::run(&args, &mut ui, global)),
         CliCommand::Notify(args) => block_on(notify::run(&args, &mut ui, global)),
         CliCommand::Spec(args) => block_on(versions::run(&args, &mut ui, global)),

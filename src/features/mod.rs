@@ -38,6 +38,7 @@ pub(crate) mod removal;
 pub(crate) mod retire;
 pub mod rgmanager;
 mod samba;
+pub(crate) mod snapshots;
 pub(crate) mod supervisor;
 pub mod tls;
 pub mod verify;
@@ -81,6 +82,7 @@ use pool_upgrade::PoolUpgrade;
 use program_files::FilesOfPrograms;
 use rehearsal::Rehearsals;
 use samba::SambaServers;
+use snapshots::Snapshots;
 use supervisor::Supervisor;
 use supervisor::checks::HealthChecks;
 use tls::Encryption;
@@ -150,6 +152,7 @@ impl Roles for SpecRoles {
             &Migrations,
             &Lockstep,
             &Images,
+            &Snapshots,
             &Accounts,
             &Directories,
             &FilesOfPrograms,
@@ -163,6 +166,7 @@ impl Roles for SpecRoles {
         set_defaults: |spec| {
             lockstep::defaults::set_defaults(spec);
             database_storage::set_defaults(spec);
+            snapshots::choice::set_defaults(spec);
         },
         packages: &[&Encryption, &Backups, &Images, &Dependencies, &Containers, &Notifications, &Controls],
         daemons: &[&postgresql::Servers, &Supervisor],
@@ -198,6 +202,7 @@ impl Roles for StateRoles {
         stages: &[
             migration::stage::apply,
             images::state::stage,
+            snapshots::choice::stage,
             database_storage::stage,
             tls::default::stage,
             containers::mariadb::deployed::stage,
@@ -277,6 +282,7 @@ impl Roles for PlanRoles {
 impl Roles for RequestRoles {
     const FILLED: &Self = &Self {
         backup: |request| Box::new(backups::request::UseBackup(request)),
+        snapshot: |request| Box::new(snapshots::request::UseSnapshots(request)),
         rotate: |keys| Box::new(key_rotation::RotateKeys(keys)),
         stop_cluster: |degraded| Box::new(power::StopCluster { degraded }),
         start_cluster: |degraded| Box::new(power::StartCluster { degraded }),
@@ -300,7 +306,7 @@ impl Roles for ReportRoles {
         ],
         reminders: &[&postgresql::Servers, &OtherDatabases, &VolumeAccess],
         notices: &[&Supervisor, &Migrations, &HealthChecks, &OldPrograms, &Dependencies],
-        parts: &[&Encryption, &Backups, &Verifications, &PoolUpgrade, &Images, &Notifications, &Controls],
+        parts: &[&Encryption, &Backups, &Verifications, &PoolUpgrade, &Images, &Snapshots, &Notifications, &Controls],
         removal: removal::add_status,
         other_manager: &rgmanager::RgmanagerStatus,
         chapters: &[&VolumeAccess, &Encryption, &Watchdogs, &Backups, &Images, &Dependencies],

@@ -70,6 +70,9 @@ pub use reports::phases::{MemberPhase, ServicePhase, VolumePhase};
 pub use reports::resync::{ResyncPhase, ResyncStatus};
 pub use reports::run::{Done, Failed, Report, RunEvent, Verdict};
 pub use reports::runbook::{Chapter, Instruction, Runbook};
+pub use reports::snapshots::{
+    ReplacedFiles, Snapshot, SnapshotList, SnapshotReason, SnapshotRequest, SnapshotStatus, SnapshotTask,
+};
 pub use reports::status::{
     BrickStatus, CertificateStatus, FencedStatus, FencingStatus, Health, ImageStatus, Installed, LockstepStatus,
     ManagerStatus, MemberStatus, MountStatus, NodeStatus, PeerStatus, PoolView, QuorumDeviceStatus, ReplicaStatus,

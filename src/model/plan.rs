@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Approval, BackupRequest, Cause, ClusterName, Finding, NodeName, NodeQuery, ResyncStatus, Risk, ServiceName,
-    SpecArguments, SpecCopy, Step, StepId, VolumeName, Work,
+    SnapshotRequest, SpecArguments, SpecCopy, Step, StepId, VolumeName, Work,
 };
 
 /// The risks that the user allows for a run. [`Risk::Safe`] is always allowed.
@@ -78,6 +78,7 @@ pub enum Request {
     /// Stop the service and start it on the same node.
     Restart(ServiceName),
     Backup(BackupRequest),
+    Snapshot(SnapshotRequest),
     /// Start the self-heal of the volume now.
     Heal(VolumeName),
     /// Start to spread the files of the volume over all its sets, unless that has begun.

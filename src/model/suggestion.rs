@@ -28,6 +28,9 @@ pub enum Next<'a> {
     Rebalance(&'a str),
     Restore(&'a BackupName, RestoreTarget),
     CancelRestore(&'a BackupName),
+    /// The mount and the snapshot.
+    RollBack(&'a str, &'a str),
+    ReleaseSnapshots(&'a str),
     CleanDrill(&'a str),
     FenceTest(&'a NodeName),
     ConfirmOff(&'a NodeName),
@@ -65,6 +68,8 @@ impl fmt::Display for Next<'_> {
             Self::Rebalance(volume) => write!(f, "volume rebalance {volume}"),
             Self::Restore(backup, to) => write!(f, "backup restore {backup} --to {to} --allow destructive"),
             Self::CancelRestore(backup) => write!(f, "backup restore {backup} --cancel --allow destructive"),
+            Self::RollBack(mount, snapshot) => write!(f, "snapshot rollback {mount} --to {snapshot}"),
+            Self::ReleaseSnapshots(mount) => write!(f, "snapshot release {mount}"),
             Self::CleanDrill(service) => write!(f, "drill --clean {service}"),
             Self::FenceTest(node) => write!(f, "fence test {node}"),
             Self::ConfirmOff(node) => write!(f, "node confirm-off {node}"),

@@ -84,8 +84,9 @@ mod tests {
     };
     use super::*;
     use crate::model::{
-        BackupFiles, BackupList, BackupName, BackupOutcome, ChangeOutcome, RepositoryContents, ServiceList,
-        ServicePhase, SpecVersion, SpecVersions, StoredBackup, StoredFile, StoredFileKind, StoredPath,
+        AbsPath, BackupFiles, BackupList, BackupName, BackupOutcome, ChangeOutcome, ReplacedFiles, RepositoryContents,
+        ServiceList, ServiceName, ServicePhase, Snapshot, SnapshotList, SnapshotReason, SpecVersion, SpecVersions,
+        StoredBackup, StoredFile, StoredFileKind, StoredPath,
     };
     use crate::spec::schema::tests::assert_up_to_date;
 
@@ -180,6 +181,22 @@ mod tests {
         let services = vec![status::tests::service(Some(ServicePhase::Started)), status::tests::service(None)];
         let list = ServiceList { cluster: status::tests::degraded().cluster, services };
         assert_schema("services", "Output of `bricklayer service list -o json`", &Document::new(list, None));
+    }
+
+    #[test]
+    fn the_snapshots_schema_is_up_to_date() {
+        let snapshot = Snapshot {
+            name: "2026-01-04T00.00.10Z".to_owned(),
+            taken: "2026-01-04T00:00:10Z".parse().unwrap(),
+            reason: SnapshotReason::Schedule,
+            held: false,
+            replaced: Some(ReplacedFiles { files: 3, bytes: 4096 }),
+            settings: None,
+        };
+        let (service, path) = (ServiceName::new("files").unwrap(), AbsPath::new("/srv/files").unwrap());
+        let list =
+            SnapshotList { cluster: status::tests::degraded().cluster, service, path, snapshots: vec![snapshot] };
+        assert_schema("snapshots", "Output of `bricklayer snapshot list -o json`", &Document::new(list, None));
     }
 
     #[test]

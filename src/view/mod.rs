@@ -21,6 +21,7 @@ mod plan_symbols;
 pub mod plan_text;
 mod progress;
 pub mod runbook;
+pub mod snapshot_list;
 pub mod spec_versions;
 pub mod status;
 pub mod status_page;

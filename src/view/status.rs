@@ -37,6 +37,7 @@ pub fn status(status: &Status, label: Option<&str>, style: TextStyle) -> String 
     write_table(&mut page, ["REPLICA", "VOLUME", "CURRENT", "ALONE SINCE"], volumes.iter().flat_map(replica_rows));
     write_table(&mut page, ["VOLUME", "VERIFIED", "CONTENTS", "RESULT"], volumes.iter().filter_map(verification_row));
     write_table(&mut page, ["IMAGE", "VOLUME", "SIZE", "FREE"], volumes.iter().filter_map(image_row));
+    write_table(&mut page, ["SNAPSHOTS OF", "COUNT", "SPACE", "LAST"], volumes.iter().filter_map(snapshots_row));
     write_table(&mut page, ["BRICK", "VOLUME", "ONLINE", "PID", "PENDING", "FREE"], bricks.iter().map(brick_row));
     write_table(&mut page, ["MOUNT", "VOLUME", "PATH", "NODE", "MOUNTED"], mounts.iter().map(mount_row));
     write_table(&mut page, ["CERTIFICATE", "NODE", "EXPIRES", "DAYS LEFT"], certificates.iter().map(certificate_row));
@@ -212,6 +213,13 @@ fn image_row(volume: &VolumeStatus) -> Option<[Cell; 4]> {
     let image = volume.image.as_ref()?;
     let free = image.free.map_or_else(unknown, |bytes| plain(human_size(bytes)));
     Some([plain(&image.path), plain(&volume.name), plain(human_size(image.size)), free])
+}
+
+fn snapshots_row(volume: &VolumeStatus) -> Option<[Cell; 4]> {
+    let image = volume.image.as_ref()?;
+    let snapshots = image.snapshots.as_ref()?;
+    let last = snapshots.last.map_or_else(|| plain("-"), plain);
+    Some([plain(&image.path), plain(snapshots.count), plain(human_size(snapshots.bytes)), last])
 }
 
 fn replica_rows(volume: &VolumeStatus) -> Vec<[Cell; 4]> {

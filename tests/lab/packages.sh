@@ -3,7 +3,7 @@
 # node is an overlay of its system. Their services must not run here, neither now nor after a reboot.
 
 readonly NODE_PACKAGES=(
-  glusterfs-server glusterfs-client attr xfsprogs util-linux
+  glusterfs-server glusterfs-client attr xfsprogs btrfs-progs util-linux
   corosync corosync-qdevice corosync-qnetd pacemaker pacemaker-cli-utils fence-agents
   resource-agents kmod postgresql-15
   systemd systemd-sysv systemd-container dbus openssh-server openssh-client

@@ -3,7 +3,7 @@
 
 readonly SOURCE_PORT=3142
 # The source has these in addition to the packages of a prepared node.
-readonly HELPER_PACKAGES=(ca-certificates e2fsprogs ipmitool jq nginx pgbackrest restic sbd snmp sshfs
+readonly HELPER_PACKAGES=(btrfs-progs ca-certificates e2fsprogs ipmitool jq nginx pgbackrest restic sbd snmp sshfs
   mariadb-backup mariadb-server
   samba samba-vfs-modules smbclient nfs-ganesha nfs-ganesha-vfs
   aardvark-dns catatonit conntrack crun iptables netavark podman ufw

@@ -70,7 +70,7 @@ class Backup:
 
     def is_mounted(self) -> bool:
         """Whether the volume, or its image, is mounted here. Does not access it, because it could hang."""
-        paths = {it.path for it in mounts() if it.type == "fuse.glusterfs" or it.source.startswith("/dev/bricklayer/")}
+        paths = {it.path for it in mounts() if it.type == "fuse.glusterfs" or it.is_image()}
         return str(self.root) in paths or str(self.root.resolve()) in paths
 
     def need_mount(self) -> None:

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import base64
+import hashlib
 import threading
 import time
 from collections.abc import Callable, Collection
 from dataclasses import replace
 
+from .. import snapshots
 from ..commands import RESTART_IS_USELESS, TRY_LATER, one_line
 from ..files import replace_file
 from . import firewall, networks, podman, settings
@@ -72,6 +75,8 @@ class Application:
                 # If a later step fails, the next plan has these containers again, even after the edit is undone.
                 self.keep(self.settings.without(changed))
             self.stop(changed)
+            checksum = base64.b64encode(hashlib.sha256(new.text.encode()).digest()).decode()
+            snapshots.take_before_update(storage.root.parent, checksum)
             # A program can write its files while it stops.
             storage.copy(volumes, new.executables)
             attachments = self.addresses.attach(wanted)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import time
 from collections.abc import Iterator, Mapping
@@ -13,9 +14,11 @@ from ..commands import PROGRAMS, run
 from ..files import read_json, read_pairs
 from ..mounts import mounts
 from ..pacemaker import Cluster
+from ..snapshots import RUN, mounted_volumes
 from ..supervisor.probes import probe, read_checks
 from .backups import BackupReport
 from .findings import RECOVERY_SECONDS, SLOW_SECONDS, Announcement, Finding, Site, fine
+from .snapshots import snapshot_findings
 from .system import in_children
 
 CHECK_SECONDS = 15
@@ -59,7 +62,7 @@ class NodeChecks:
         self.site, self.cluster, self.announced = site, cluster, announced
 
     def run(self) -> list[Finding]:
-        checks = [self.disks, self.sectors, self.images, self.bricks, self.comparisons]
+        checks = [self.disks, self.sectors, self.images, self.snapshots, self.bricks, self.comparisons]
         checks += [self.backups, self.certificates, self.answers, self.rehearsals]
         findings = []
         for name, (rows, error) in in_children({it.__name__: partial(list, it()) for it in checks}, 20).items():
@@ -117,10 +120,17 @@ class NodeChecks:
     def images(self) -> Iterator[Finding]:
         hint = f"raise its `size` or `storage` in the spec, and run {self.site.command('apply')}"
         paths = {Path(it.source): Path(it.path) for it in reversed(mounts())}
-        for device, path in sorted(it for it in paths.items() if it[0].parent == Path("/dev/bricklayer")):
+        images = {device.name: path for device, path in paths.items() if device.parent == Path("/dev/bricklayer")}
+        images.update({volume: RUN / f"image-{volume}/top" for volume in mounted_volumes().values()})
+        for volume, path in sorted(images.items()):
             with suppress(OSError):
-                name = f"the image on volume {device.name}"
-                yield from self.room(path, name, hint, (NEARLY_FULL_PERCENT, FULL_PERCENT))
+                yield from self.room(path, f"the image on volume {volume}", hint, (NEARLY_FULL_PERCENT, FULL_PERCENT))
+
+    def snapshots(self) -> Iterator[Finding]:
+        for volume in sorted(mounted_volumes().values()):
+            with suppress(FileNotFoundError):
+                report = json.loads((RUN / f"image-{volume}/snapshots.json").read_bytes())
+                yield from snapshot_findings(volume, report, self.site.command("status"))
 
     def bricks(self) -> Iterator[Finding]:
         if not (cluster := self.cluster):

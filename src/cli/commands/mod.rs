@@ -22,6 +22,7 @@ pub(crate) mod schema;
 pub(crate) mod service;
 #[cfg(feature = "simulator")]
 pub(crate) mod simulate;
+pub(crate) mod snapshot;
 pub(crate) mod status;
 pub(crate) mod update;
 pub(crate) mod validate;

@@ -45,6 +45,8 @@ enum SchemaFormat {
     BackupFiles,
     /// The output of the other commands below `backup`, with `-o json`
     BackupOutcome,
+    /// The output of `snapshot list -o json`
+    Snapshots,
     /// The output of `volume verify -o json`
     Verify,
     /// The output of `spec history -o json`
@@ -66,6 +68,7 @@ pub fn run(args: &SchemaArgs, ui: &mut Ui) -> Result<Exit, CliError> {
         SchemaFormat::Backups => include_str!("../../../schemas/backups.json"),
         SchemaFormat::BackupFiles => include_str!("../../../schemas/backup-files.json"),
         SchemaFormat::BackupOutcome => include_str!("../../../schemas/backup-outcome.json"),
+        SchemaFormat::Snapshots => include_str!("../../../schemas/snapshots.json"),
         SchemaFormat::Verify => include_str!("../../../schemas/verify.json"),
         SchemaFormat::Versions => include_str!("../../../schemas/versions.json"),
     })?;

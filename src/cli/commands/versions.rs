@@ -154,6 +154,19 @@ async fn with_current_secrets(
     )
 }
 
+/// A stored version as it would replace `file`.
+pub(in crate::cli) async fn checkout(
+    (list, version): (&SpecVersions, &VersionName),
+    cluster: &OpenCluster,
+    file: &Path,
+) -> Result<Checkout, CliError> {
+    let mut files = read(cluster, version, true).await?;
+    if !list.latest.contains(version) {
+        files = with_current_secrets(&files, (list, version), cluster, file).await?;
+    }
+    Checkout::new(&files, file, |_| Some(cluster.spec().written.0.transport().to_owned()))
+}
+
 async fn restore(
     (list, typed): (&SpecVersions, Option<&String>),
     options: &ChangeArgs,
@@ -165,12 +178,7 @@ async fn restore(
         return Err(CliError::new("`spec restore` replaces the spec, so it needs a file instead of `-`"));
     }
     let version = find(cluster, list, typed)?;
-    let own_transport = |_: &_| Some(cluster.spec().written.0.transport().to_owned());
-    let mut files = read(cluster, version, true).await?;
-    if !list.latest.contains(version) {
-        files = with_current_secrets(&files, (list, version), cluster, file).await?;
-    }
-    let checkout = Checkout::new(&files, file, own_transport)?;
+    let checkout = checkout((list, version), cluster, file).await?;
     if options.dry_run {
         return print_actions(
             options,

@@ -8,6 +8,7 @@ use serde::de::value::MapAccessDeserializer;
 use serde::de::{self, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::snapshots::{ImageFilesystem, SnapshotChoice, SnapshotCounts};
 use crate::desired::format::short_form::{MapReader, word_or_map};
 use crate::model::InvalidValue;
 
@@ -20,6 +21,62 @@ pub struct Image {
     /// The size of the file system, which each brick reserves. It can rise while the service runs, but never fall.
     /// For example: `50GiB`.
     pub size: ImageSize,
+    /// The file system of a new image. The default is `btrfs` for a service with `samba`, `container` or `compose`, unless it
+    /// also has `postgresql`, `mariadb` or `nfs`. Otherwise, it is `xfs`. An existing image keeps its file system.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub filesystem: Option<ImageFilesystem>,
+    /// How many snapshots are kept. They need btrfs, which this key chooses. With btrfs, the default is
+    /// `{hourly: 24, daily: 7, weekly: 4}`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub snapshots: Option<SnapshotChoice>,
+}
+
+impl Image {
+    pub(crate) fn asks_for_snapshots(self) -> bool {
+        self.snapshots.is_some_and(|it| it.0 != SnapshotCounts::NONE)
+    }
+
+    /// `None` if the spec leaves the choice to bricklayer.
+    pub(crate) fn chosen_filesystem(self) -> Option<ImageFilesystem> {
+        self.filesystem.or(self.asks_for_snapshots().then_some(ImageFilesystem::Btrfs))
+    }
+}
+
+struct ImageReader<T>(fn(Image) -> T);
+
+impl<'de, T> MapReader<'de, T> for ImageReader<T> {
+    fn read<A: MapAccess<'de>>(self, entries: A) -> Result<T, A::Error> {
+        Image::deserialize(MapAccessDeserializer::new(entries)).map(self.0)
+    }
+}
+
+/// The value of the key `storage`: an image, or only its size.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Storage(pub(crate) Image);
+
+impl<'de> Deserialize<'de> for Storage {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let of_size = |word: &str| Ok(Self(Image { size: word.parse()?, filesystem: None, snapshots: None }));
+        word_or_map(
+            deserializer,
+            "a size with a unit, such as `50GiB`, or a map with `size`",
+            of_size,
+            ImageReader(Self),
+        )
+    }
+}
+
+impl JsonSchema for Storage {
+    fn schema_name() -> std::borrow::Cow<'static, str> {
+        "Storage".into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        json_schema!({
+            "description": "A size, or a map with the `size` and further keys of the image.",
+            "oneOf": [generator.subschema_for::<ImageSize>(), generator.subschema_for::<Image>()]
+        })
+    }
 }
 
 /// The value of the key: an image, or `false`.
@@ -37,12 +94,6 @@ impl Serialize for ImageChoice {
 
 impl<'de> Deserialize<'de> for ImageChoice {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct ImageReader;
-        impl<'de> MapReader<'de, ImageChoice> for ImageReader {
-            fn read<A: MapAccess<'de>>(self, entries: A) -> Result<ImageChoice, A::Error> {
-                Image::deserialize(MapAccessDeserializer::new(entries)).map(|image| ImageChoice(Some(image)))
-            }
-        }
         let from_word = |word: &str| {
             if ["false", "False", "FALSE"].contains(&word) {
                 return Ok(Self(None));
@@ -51,7 +102,7 @@ impl<'de> Deserialize<'de> for ImageChoice {
             let hint = format!("write `image: {{size: {size}}}`, or `image: false`");
             Err(InvalidValue::new(format!("`{word}` is not a value of `image`"), hint))
         };
-        word_or_map(deserializer, "a map with `size`, or `false`", from_word, ImageReader)
+        word_or_map(deserializer, "a map with `size`, or `false`", from_word, ImageReader(|it| Self(Some(it))))
     }
 }
 

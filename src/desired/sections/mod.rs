@@ -18,6 +18,7 @@ pub(crate) mod notify;
 pub(crate) mod retention;
 pub(crate) mod schedule;
 pub(crate) mod services;
+pub mod snapshots;
 pub(crate) mod state;
 pub(crate) mod tls;
 pub(crate) mod transport;

@@ -7,6 +7,7 @@ use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Serialize};
 
 use super::images::{Image, ImageChoice};
+use super::snapshots::ImageFilesystem;
 use crate::model::{AbsPath, NodeName, VolumeName};
 use crate::tools::mount::below_image;
 
@@ -27,6 +28,8 @@ pub struct Mount {
     pub(crate) refuses_image: bool,
     /// Whether the files are still on the other side than `image` says.
     pub(crate) awaits_move: bool,
+    /// The file system that its image has, or else will get.
+    pub(crate) filesystem: ImageFilesystem,
 }
 
 /// A mount of a volume. If a service lists the mount, Pacemaker mounts it, and only on the node on which the service
@@ -112,6 +115,7 @@ impl Mount {
             image: None,
             refuses_image: false,
             awaits_move: false,
+            filesystem: ImageFilesystem::Xfs,
         }
     }
 
@@ -119,6 +123,12 @@ impl Mount {
     #[must_use]
     pub fn uses_image(&self) -> bool {
         self.image.is_some() != self.awaits_move
+    }
+
+    /// Whether the files are in an image with btrfs now.
+    #[must_use]
+    pub fn has_snapshots(&self) -> bool {
+        self.uses_image() && self.filesystem == ImageFilesystem::Btrfs
     }
 
     /// Where the volume itself is mounted.

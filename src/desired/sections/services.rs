@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::images::ImageSize;
+use super::images::Storage;
 use crate::desired::Mount;
 use crate::desired::resources::resource_type::SharedMounts;
 use crate::model::{DomainName, Interval, MountName, Relation, ServiceName, SpecPath};
@@ -31,12 +31,13 @@ pub(crate) use crate::desired::resources::{FileAccess, StorageSections};
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Service {
     /// The room for the data of the service, which it finds in `/srv/NAME`: `200GiB`. The `disk` of each node reserves
-    /// a copy. You can raise it at any time, but not lower it.
+    /// a copy. You can raise it at any time, but not lower it. A map also sets the snapshots and the file system:
+    /// `storage: {size: 200GiB, snapshots: {hourly: 48}}`.
     ///
     /// It stands for a volume and a mount with an image, both with the name of the service; `plan` shows them. To give
     /// them further keys, write only those: `mounts: {db: {path: /data}}`.
     #[serde(default, skip_serializing)]
-    pub(crate) storage: Option<ImageSize>,
+    pub(crate) storage: Option<Storage>,
     /// The failover domain, which determines the nodes for this service. By default, the service may run on any node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failover_domain: Option<DomainName>,

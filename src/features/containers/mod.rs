@@ -1,7 +1,7 @@
 //! The resources `container` and `compose`: units that run Podman, and the same images on all nodes.
 
 pub(crate) mod access;
-pub(super) mod compose;
+pub(crate) mod compose;
 mod firewall;
 pub(super) mod images;
 pub(super) mod leftovers;

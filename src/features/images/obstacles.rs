@@ -10,6 +10,7 @@ use crate::desired::{Brick, MountState, Volume};
 use crate::features::lockstep::choice::unsupported_node;
 use crate::features::lockstep::program::switch::{self, ClientProblem};
 use crate::features::lockstep::state::MountAgent;
+use crate::features::snapshots::choice;
 use crate::model::{Blocked, Cause, Next, Risk, Step, Subject, SubjectKind, Verb, VolumeName, human_size};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
@@ -71,6 +72,7 @@ pub(super) fn find(image: &ImageMount<'_>) -> Option<Blocked> {
         .or_else(|| early_share(image))
         .or_else(|| broken_rule(image))
         .or_else(|| sharded(image))
+        .or_else(|| choice::obstacle(image))
         .or_else(|| smaller(image))
         .or_else(|| growth_without_server(image))
         .or_else(|| image.missing_report().is_none().then(|| needs_all_reports(image))?)

@@ -35,11 +35,13 @@ fn rescue(spec: &Spec, mount: &Mount) -> Chapter {
         "Join the shards of a current replica into a copy. The service must not run, and the copy needs {size}; put it \
          elsewhere if /var/tmp is smaller. This needs neither GlusterFS nor bricklayer."
     );
-    let open = [format!("mkdir -p /mnt/{volume}"), format!("mount -t xfs -o loop,nouuid {copy} /mnt/{volume}")];
-    let steps = vec![
-        step(says, "a node with a brick", commands),
-        step("Mount the copy. It has the files as after a power cut.", "the same node", open),
-    ];
+    // The spec does not show which file system an existing image has.
+    let mount =
+        format!("mount -t xfs -o loop,nouuid {copy} /mnt/{volume} 2>/dev/null || mount -o loop {copy} /mnt/{volume}");
+    let open = [format!("mkdir -p /mnt/{volume}"), mount];
+    let mounted = "Mount the copy. It has the files as after a power cut. With btrfs, they are in the folder `bricklayer-files.N` with \
+                   the highest number, and earlier versions are in `snapshots`.";
+    let steps = vec![step(says, "a node with a brick", commands), step(mounted, "the same node", open)];
     Chapter { title: format!("Get the files of volume {volume} out of one brick"), steps }
 }
 
@@ -56,8 +58,9 @@ fn repair(mount: &Mount) -> Chapter {
 
 fn new_node(mount: &Mount) -> Chapter {
     let (folder, agent) = (Runtime::Agent.folder(), program::AGENT_FILE);
-    let says =
-        format!("Copy {IMAGE_PROGRAM}, {folder} and {agent} from a node with the same processor, and install XFS.");
-    let steps = vec![step(says, "the new node", ["apt-get install xfsprogs".to_owned()])];
+    let says = format!(
+        "Copy {IMAGE_PROGRAM}, {folder} and {agent} from a node with the same processor, and install the programs of the file system."
+    );
+    let steps = vec![step(says, "the new node", ["apt-get install xfsprogs btrfs-progs".to_owned()])];
     Chapter { title: format!("Prepare a new node for the image on volume {}", mount.volume), steps }
 }

@@ -8,8 +8,10 @@ use std::borrow::Cow;
 
 use super::program::{self, ImageHeader, ImagePhase, ImageReport};
 use crate::desired::database::DatabaseFiles;
+use crate::desired::sections::snapshots::{ImageFilesystem, SnapshotCounts};
 use crate::desired::{Brick, Mount, Spec, Volume};
 use crate::features::lockstep::state::{MountAgent, ReplicaRecord};
+use crate::features::snapshots::program::SnapshotReport;
 use crate::model::{LongForm, MountName, NodeName, Observed, Query, ServiceName, SubjectKind, UnknownReason};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
@@ -17,27 +19,27 @@ use crate::observed::pacemaker::{PacemakerState, mounts_image};
 use crate::tools::pacemaker::{Cib, Hold, HoldReason};
 
 /// A mount of a service that has an image, or is to get one.
-pub(super) struct ImageMount<'a> {
-    pub(super) cx: &'a PlanContext<'a>,
-    pub(super) name: &'a MountName,
-    pub(super) mount: &'a Mount,
+pub(crate) struct ImageMount<'a> {
+    pub(crate) cx: &'a PlanContext<'a>,
+    pub(crate) name: &'a MountName,
+    pub(crate) mount: &'a Mount,
     pub(super) volume: &'a Volume,
-    pub(super) service: &'a ServiceName,
+    pub(crate) service: &'a ServiceName,
     pub(super) reports: Vec<(&'a NodeName, Observed<ImageReport>)>,
 }
 
 impl<'a> ImageMount<'a> {
-    pub(super) fn all(cx: &'a PlanContext<'a>) -> Vec<Self> {
+    pub(crate) fn all(cx: &'a PlanContext<'a>) -> Vec<Self> {
         Self::all_of(cx, cx.spec)
     }
 
     /// The key with which the user has written the size.
-    pub(super) fn size_key(&self) -> &'static str {
+    pub(crate) fn size_key(&self) -> &'static str {
         let is_own = |it: &LongForm| it.kind == SubjectKind::Mount && it.name == self.name.as_str();
         if self.cx.spec.written.1.iter().any(is_own) { "storage" } else { "size" }
     }
 
-    fn all_of(cx: &'a PlanContext<'a>, spec: &'a Spec) -> Vec<Self> {
+    pub(crate) fn all_of(cx: &'a PlanContext<'a>, spec: &'a Spec) -> Vec<Self> {
         let mut all = Vec::new();
         for (service, settings) in spec.present_services() {
             for (name, mount) in settings.mounts(&spec.mounts) {
@@ -91,6 +93,28 @@ impl<'a> ImageMount<'a> {
     /// `None` unless the image has a file system.
     pub(super) fn header(&self) -> Option<&ImageHeader> {
         self.any_header().filter(|header| header.state != ImagePhase::New)
+    }
+
+    /// `None` unless a brick shows it.
+    pub(crate) fn filesystem(&self) -> Option<ImageFilesystem> {
+        Some(if self.header()?.snapshots.is_some() { ImageFilesystem::Btrfs } else { ImageFilesystem::Xfs })
+    }
+
+    /// How many snapshots it is to keep. `None` for XFS.
+    pub(super) fn snapshot_counts(&self) -> Option<SnapshotCounts> {
+        let image = self.mount.image.filter(|_| self.mount.filesystem == ImageFilesystem::Btrfs)?;
+        Some(image.snapshots.map(|it| it.0).unwrap_or_default())
+    }
+
+    /// `None` unless the service has it mounted.
+    pub(crate) fn snapshots(&self) -> Option<&SnapshotReport> {
+        self.known().find_map(|(_, report)| report.snapshots.as_ref())
+    }
+
+    /// The first node whose brick has the newest header. A stale replica lacks at least the last unmount.
+    pub(crate) fn newest_replica(&self) -> Option<&'a NodeName> {
+        let newest = self.header()?;
+        self.known().find(|(_, report)| report.header.as_ref() == Some(newest)).map(|(node, _)| node)
     }
 
     pub(super) fn needs_growth(&self) -> bool {
@@ -174,7 +198,7 @@ impl<'a> ImageMount<'a> {
     }
 
     /// The node on which the service has the image mounted.
-    pub(super) fn holder(&self) -> Option<&'a NodeName> {
+    pub(crate) fn holder(&self) -> Option<&'a NodeName> {
         self.known().find(|(_, report)| report.free.is_some()).map(|(node, _)| node)
     }
 

@@ -31,7 +31,12 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
         }
         let Some(header) = image.header() else { continue };
         for shown in status.volumes.iter_mut().filter(|shown| shown.name == *volume) {
-            shown.image = Some(ImageStatus { path: image.mount.path.clone(), size: header.size, free: image.free() });
+            shown.image = Some(ImageStatus {
+                path: image.mount.path.clone(),
+                size: header.size,
+                free: image.free(),
+                snapshots: None,
+            });
         }
         degraded.extend(header.needs_check.then(|| unchecked(&image)));
         if image.lacks_server() == Some(true) {

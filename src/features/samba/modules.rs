@@ -7,6 +7,7 @@ use crate::model::{Findings, SpecPath};
 pub(super) const SETTING: [&str; 2] = ["vfs objects", "vfs object"];
 /// Without streams, iOS cannot write. `fruit` reads the files `._NAME` that macOS has written to a share without them.
 const FOR_APPLE: [&str; 2] = ["fruit", "streams_xattr"];
+const PREVIOUS_VERSIONS: &str = "shadow_copy2";
 /// The modules of Debian 12 and 13. A node can have others.
 const KNOWN: &str = "acl_tdb acl_xattr aio_fork aio_pthread audit btrfs cap catia ceph ceph_snapshots commit \
                      crossrename default default_quota dfs_samba4 dirsort expand_msdfs extd_audit fake_perms fileid \
@@ -34,7 +35,7 @@ pub(super) fn chosen<'a>(samba: &'a Samba, share: &'a SambaShare) -> Option<Vec<
 }
 
 /// A list in `settings` replaces the default, and gets only the modules that other keys need.
-pub(super) fn of_share<'a>(samba: &'a Samba, share: &'a SambaShare) -> Vec<&'a str> {
+pub(super) fn of_share<'a>(samba: &'a Samba, share: &'a SambaShare, may_have_btrfs: bool) -> Vec<&'a str> {
     let mut all = chosen(samba, share).unwrap_or_else(|| FOR_APPLE.to_vec());
     let has = |all: &[&str], prefix: &str| all.iter().position(|it| it.starts_with(prefix));
     if share.time_machine.is_some() {
@@ -48,6 +49,12 @@ pub(super) fn of_share<'a>(samba: &'a Samba, share: &'a SambaShare) -> Vec<&'a s
     }
     if share.recycle && has(&all, "recycle").is_none() {
         all.push("recycle");
+    }
+    if may_have_btrfs {
+        // btrfs syncs no change of a name by itself, and a new file does not inherit `chattr +S` there.
+        let missing = [("shadow_copy", PREVIOUS_VERSIONS), ("syncops", "syncops")]
+            .map(|(prefix, it)| has(&all, prefix).is_none().then_some(it));
+        all.extend(missing.into_iter().flatten());
     }
     all
 }

@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 
 use super::modules;
 use super::settings::{self, Settings, canonical, lines};
-use crate::desired::Spec;
 use crate::desired::resources::samba::{GuestAccess, Samba, SambaShare};
+use crate::desired::sections::snapshots::ImageFilesystem;
+use crate::desired::{Mount, Spec};
 use crate::model::{AbsPath, AccountName, ShareName};
 
 /// The folder with the passwords, in a mount.
@@ -54,16 +55,45 @@ pub(super) fn text(spec: &Spec, samba: &Samba, store: Option<&AbsPath>) -> Strin
     let sections = samba.shares.iter().map(|(name, share)| {
         let [all, writers] = [users, writers].map(|of| Vec::from_iter(of(spec, samba, share)).join(" "));
         let own = if is_private(name, share) { "/%u" } else { "" };
+        let btrfs = mount_with_btrfs(spec, share);
         format!(
-            "[{name}]\npath = {}{own}\nvalid users = {all}\nwrite list = {writers}\n{}{}{}{}\n",
+            "[{name}]\npath = {}{own}\nvalid users = {all}\nwrite list = {writers}\n{}{}{}{}{}\n",
             share.path,
             of_keys(samba, name, share),
             defaults(samba, &share_defaults(samba, name, share)),
+            btrfs.map(|mount| previous_versions(samba, share, mount)).unwrap_or_default(),
             lines(&share.settings),
-            overrides(samba, share, store),
+            overrides(samba, share, store, btrfs.is_some()),
         )
     });
     std::iter::once(defaults(samba, &global_defaults(samba))).chain(sections).collect()
+}
+
+/// The mount of a share, unless the spec rules btrfs out. The settings do no harm on XFS, and must not depend on whether
+/// the bricks answer.
+pub(super) fn mount_with_btrfs<'a>(spec: &'a Spec, share: &SambaShare) -> Option<&'a Mount> {
+    let mounts = spec.mounts.values().filter(|it| share.path.is_in(it.path.as_str()));
+    let mount = mounts.max_by_key(|it| it.path.as_str().len())?;
+    (mount.image?.filesystem != Some(ImageFilesystem::Xfs)).then_some(mount)
+}
+
+/// A share that has such a module in `settings` has snapshots of its own.
+fn previous_versions(samba: &Samba, share: &SambaShare, mount: &Mount) -> String {
+    if modules::chosen(samba, share).into_iter().flatten().any(|it| it.starts_with("shadow_copy")) {
+        return String::new();
+    }
+    let folder = format!("/run/bricklayer/image-{}/snapshots", mount.volume);
+    defaults(
+        samba,
+        &[
+            ("shadow:mountpoint", mount.path.as_str()),
+            ("shadow:snapdir", &folder),
+            ("shadow:format", "%Y-%m-%dT%H.%M.%SZ"),
+            ("shadow:sort", "desc"),
+            // Windows refuses to copy a version onto a file with the same inode.
+            ("shadow:fixinodes", "yes"),
+        ],
+    )
 }
 
 /// Leaves out the lines that would override the `settings` of the server.
@@ -127,9 +157,9 @@ fn of_keys(samba: &Samba, name: &ShareName, share: &SambaShare) -> String {
 }
 
 /// The lines that add to a list in `settings`.
-fn overrides(samba: &Samba, share: &SambaShare, store: Option<&AbsPath>) -> String {
+fn overrides(samba: &Samba, share: &SambaShare, store: Option<&AbsPath>, may_have_btrfs: bool) -> String {
     let mut all = Settings::new();
-    let modules = modules::of_share(samba, share);
+    let modules = modules::of_share(samba, share, may_have_btrfs);
     if modules::chosen(samba, share).as_ref() != Some(&modules) {
         all.insert(format!("\t{}", modules::SETTING[0]), modules.join(" "));
     }

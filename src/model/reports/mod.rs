@@ -12,5 +12,6 @@ pub(crate) mod phases;
 pub(crate) mod resync;
 pub(crate) mod run;
 pub(crate) mod runbook;
+pub(crate) mod snapshots;
 pub(crate) mod status;
 pub(crate) mod verification;

@@ -295,6 +295,8 @@ pub struct ImageStatus {
     pub size: u64,
     /// The free space in bytes. Null unless a node has it mounted.
     pub free: Option<u64>,
+    /// Its snapshots. Null unless it has btrfs, and a node has it mounted.
+    pub snapshots: Option<super::snapshots::SnapshotStatus>,
 }
 
 impl VolumeStatus {

@@ -1,7 +1,7 @@
 //! The key `storage` of a service: a volume on the `disk` of each node, and its mount with an image.
 
 use super::{Expansion, ValuesAt, is_absent, take_from_each};
-use crate::desired::sections::images::ImageSize;
+use crate::desired::sections::images::{ImageSize, Storage};
 use crate::desired::sections::nodes::Disk;
 use crate::model::{MountName, Position, ServiceName, SpecPath, SubjectKind, VolumeName};
 use crate::spec::yaml_tree::{YamlEntry, YamlMap, YamlNode, YamlValue};
@@ -48,15 +48,17 @@ impl Expansion {
 
     fn add_storage(&mut self, root: &mut YamlMap, (name, entry): (&str, &YamlEntry), disks: &[NodeDisk]) {
         let at = ValuesAt(entry.value_position());
-        let size: Option<ImageSize> = self.read(SpecPath::of(["services", name, "storage"]), entry);
-        let size = at.word(size.unwrap_or(ImageSize::of_bytes(1 << 30)).to_string());
+        let image = match self.read(SpecPath::of(["services", name, "storage"]), entry) {
+            Some(Storage(_)) if matches!(entry.value.value, YamlValue::Map(_)) => entry.value.clone(),
+            read => at.map([("size", at.word(read.map_or(ImageSize::of_bytes(1 << 30), |it| it.0.size).to_string()))]),
+        };
         let (service, name) = (name, &*self.storage_name(name, entry));
         let bricks = at.node(YamlValue::List(disks.iter().map(|disk| brick(disk, name)).collect()));
         let volume = [("replica", at.word(disks.len().to_string())), ("bricks", bricks)];
         self.add_object(root, (SubjectKind::Volume, name), at, volume, None);
 
         let is_removed = root.get("services").and_then(|it| it.value.get(service)).is_some_and(is_absent);
-        let mount = [("volume", at.word(name)), ("image", at.map([("size", size)]))];
+        let mount = [("volume", at.word(name)), ("image", image)];
         let state = is_removed.then(|| ("state", at.word("absent")));
         let defaults = [("path", at.word(format!("/srv/{name}")))].into_iter().chain(state);
         self.add_object(root, (SubjectKind::Mount, name), at, mount, defaults);

@@ -42,6 +42,7 @@ pub const SAMBA_MODULES: Helper = Helper { debian: &["samba-vfs-modules"], red_h
 pub const SMBCLIENT: Helper = Helper { debian: &["smbclient"], red_hat: &["samba-client"] };
 pub const RSYNC: Helper = Helper { debian: &["rsync"], red_hat: &["rsync"] };
 pub const XFS: Helper = Helper { debian: &["xfsprogs"], red_hat: &["xfsprogs"] };
+pub const BTRFS: Helper = Helper { debian: &["btrfs-progs"], red_hat: &[] };
 /// The Red Hat family has this and the next two in EPEL.
 pub const PGBACKREST: Helper = Helper { debian: &["pgbackrest"], red_hat: &["pgbackrest"] };
 pub const RESTIC: Helper = Helper { debian: &["restic"], red_hat: &["restic"] };

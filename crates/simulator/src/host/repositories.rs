@@ -12,6 +12,7 @@ const DEBIAN: &[Package] = &[
     ("e2fsprogs", "1.47.0-2", &[]),
     ("rsync", "3.2.7-1+deb12u2", &[]),
     ("xfsprogs", "6.1.0-1", &[]),
+    ("btrfs-progs", "6.2-1+deb12u2", &[]),
     ("corosync", "3.1.7-1+deb12u2", &[]),
     ("corosync-qdevice", "3.0.3-1", &["corosync"]),
     ("fence-agents", "4.12.1-1", &[]),

@@ -26,20 +26,24 @@ pub(crate) fn of_volume(primitive: &CibPrimitive) -> Cow<'_, CibPrimitive> {
 
 pub(crate) fn mount(world: &mut World, at: &NodeName, primitive: &CibPrimitive) -> AgentResult {
     let (volume, directory) = (volume_of(primitive).unwrap_or_default(), &primitive.parameters["directory"]);
-    let image = match open(world, at, volume) {
+    let mut image = match open(world, at, volume) {
         Ok(image) if image.is_live || !image.equal_at.is_empty() => image,
         Ok(_) => {
             return (rc::ERROR, format!("the image on volume {volume} does not have the files of the service"));
         }
         Err(reason) => return (rc::ERROR, reason),
     };
+    let fstype = if image.snapshot_counts.is_some() { "btrfs" } else { "xfs" }.to_owned();
+    if image.snapshot_counts.is_some_and(|it| it != [0; 3]) && image.snapshots.is_empty() {
+        super::snapshots::take(world, &mut image, "schedule");
+    }
     write(
         world,
         at,
         volume,
         Some(&StoredImage { is_live: true, equal_at: String::new(), needs_check: false, ..image }),
     );
-    let (source, fstype) = (format!("{DEVICES}{volume}"), "xfs".to_owned());
+    let source = format!("{DEVICES}{volume}");
     world
         .node_mut(at)
         .mounts

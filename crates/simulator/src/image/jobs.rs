@@ -34,6 +34,9 @@ pub(crate) fn start(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
         let files = root.map(|root| vec![[format!("{root}/example")]; ranges.len()]);
         return crate::program::printed(format!("{}\n", serde_json::json!(files)));
     }
+    if let ["snapshots", volume, task @ ..] = call.args {
+        return super::snapshots::run(world, at, volume, task);
+    }
     let ["start", volume, task @ ..] = call.args else { return failed(2, "usage: image mount VOLUME DIRECTORY\n") };
     if line(world, at, volume).is_some_and(|line| line.starts_with("job")) {
         return failed(75, format!("another job for the image on volume {volume} is still running\n"));
@@ -52,16 +55,20 @@ fn run(world: &mut World, at: &NodeName, volume: &str, task: &[&str]) -> Result<
         return Err(format!("volume {volume} cannot be mounted; see /var/log/glusterfs/image-{volume}.log"));
     }
     let image = match task {
-        ["create", state, size, outline @ ..] => {
+        ["create", state, shape @ ..] => {
             let bricks = reached_bricks(world, at, volume);
             let mut directories = bricks.iter().filter_map(|brick| world.brick(&brick.uuid, &brick.path));
             if *state == "live" && directories.any(|(_, directory)| has_plain_files(directory)) {
                 return Err(format!("volume {volume} has files, which an empty image would hide"));
             }
-            let new = StoredImage { is_live: *state == "live", ..StoredImage::default() };
-            Some(adjust(world, (at, volume), read(world, at, volume).unwrap_or(new), size, outline)?)
+            let snapshot_counts = (shape.first() == Some(&"--snapshots")).then_some([0; 3]);
+            if snapshot_counts.is_some() && !world.nodes[at].packages.contains_key("btrfs-progs") {
+                return Err("mkfs.btrfs: No such file or directory".to_owned());
+            }
+            let new = StoredImage { is_live: *state == "live", snapshot_counts, ..StoredImage::default() };
+            Some(adjust(world, (at, volume), read(world, at, volume).unwrap_or(new), shape)?)
         }
-        ["adjust", size, outline @ ..] => Some(adjust(world, (at, volume), open(world, at, volume)?, size, outline)?),
+        ["adjust", shape @ ..] => Some(adjust(world, (at, volume), open(world, at, volume)?, shape)?),
         ["move", direction, version] => Some(copy(world, at, volume, *direction == "in", version)?),
         ["remove-files"] if has_mounted(&world.nodes[at], volume) => {
             change_databases(world, at, volume, |all| all.retain(|path, _| path.starts_with(INSIDE)));
@@ -96,10 +103,14 @@ fn reserve(world: &mut World, at: &NodeName, brick: &str, size: u64) -> Result<(
 fn adjust(
     world: &World,
     (at, volume): (&NodeName, &str),
-    image: StoredImage,
-    size: &str,
-    outline: &[&str],
+    mut image: StoredImage,
+    mut shape: &[&str],
 ) -> Result<StoredImage, String> {
+    if let ["--snapshots", counts, rest @ ..] = shape {
+        let counts = serde_json::from_str(&format!("[{counts}]")).map_err(|error| error.to_string())?;
+        (image.snapshot_counts, shape) = (image.snapshot_counts.map(|_| counts), rest);
+    }
+    let (size, outline) = shape.split_first().ok_or("the size is missing")?;
     let size = size.parse::<u64>().map_err(|error| error.to_string())?.max(image.size);
     let free_kb = |brick: &BrickRef| Some(world.nodes[world.node_with(&brick.uuid)?].filesystem(&brick.path)?.free_kb);
     if reached_bricks(world, at, volume).iter().filter_map(free_kb).any(|kb| kb * 1024 < size - image.size) {

@@ -5,6 +5,7 @@
 pub(crate) mod agent;
 pub(crate) mod jobs;
 pub(crate) mod scripts;
+mod snapshots;
 pub(crate) mod state;
 
 use crate::gluster::bricks::on_brick;

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{StoredImage, free_bytes, has_mounted, has_plain_files, jobs, server_note};
+use super::{StoredImage, free_bytes, has_mounted, has_plain_files, jobs, read, server_note, snapshots};
 use crate::program::{Call, failed, printed, silent};
 use crate::{NodeName, Output, World};
 
@@ -11,15 +11,32 @@ pub(crate) fn query(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output
     let [volume, brick] = call.args else { return failed(2, "query-image: VOLUME BRICK\n") };
     let (node, mut lines) = (&world.nodes[at], Vec::from_iter(jobs::line(world, at, volume)));
     lines.extend(free_bytes(world, at, volume).map(|bytes| format!("free\t{bytes}")));
+    let with_btrfs =
+        read(world, at, volume).filter(|it| it.snapshot_counts.is_some()).zip(free_bytes(world, at, volume));
+    lines.extend(with_btrfs.map(|(image, free)| format!("snapshots\t{}", snapshots::report(world, &image, free))));
     let lacks_server = has_mounted(node, volume) && !node.files.contains_key(&server_note(volume));
     lines.extend(lacks_server.then(|| "serverless\t-".to_owned()));
     if let Some(directory) = node.directory(brick) {
-        if let Some(StoredImage { serial, is_live, size, has_copy, equal_at, needs_check, outline }) = &directory.image
+        if let Some(StoredImage {
+            serial,
+            is_live,
+            size,
+            has_copy,
+            equal_at,
+            needs_check,
+            outline,
+            snapshot_counts,
+            ..
+        }) = &directory.image
         {
-            let header = json!({
+            let mut header = json!({
                 "format": 1, "serial": serial, "state": if *is_live { "live" } else { "spare" }, "size": size,
                 "has_copy": has_copy, "equal_at": equal_at, "claim": "", "needs_check": needs_check
             });
+            if let Some([hourly, daily, weekly]) = snapshot_counts {
+                (header["format"], header["snapshots"]) =
+                    (2.into(), json!({"hourly": hourly, "daily": daily, "weekly": weekly}));
+            }
             lines.extend([format!("header\t{header} "), format!("outline\t{} ", outline.join(" "))]);
         }
         let reserved = directory.reserved_bytes.max(directory.image.as_ref().map_or(0, |image| image.size));

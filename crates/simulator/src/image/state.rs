@@ -13,4 +13,17 @@ pub struct StoredImage {
     #[serde(default)]
     pub needs_check: bool,
     pub outline: Vec<String>,
+    /// How many hourly, daily and weekly snapshots are kept. Only btrfs has them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub snapshot_counts: Option<[u8; 3]>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub snapshots: Vec<StoredSnapshot>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct StoredSnapshot {
+    pub taken: i64,
+    pub reason: String,
+    pub is_held: bool,
 }

@@ -7,7 +7,7 @@ mod options;
 mod outcome;
 mod restore;
 mod search;
-mod time;
+pub(super) mod time;
 
 use std::path::PathBuf;
 

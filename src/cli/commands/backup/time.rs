@@ -12,7 +12,7 @@ const EXPECTED: &str =
 const UNKNOWN_ZONE: &str = "the time zone is unknown, so write an offset, such as `+02:00`";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum TypedTime {
+pub(crate) enum TypedTime {
     Exact(RestoreTarget),
     /// A negative duration.
     Ago(jiff::SignedDuration),
@@ -24,7 +24,7 @@ pub(super) enum TypedTime {
 
 impl TypedTime {
     /// `now` is the time of the nodes, whose clocks have dated the transactions. `None` for an unknown label.
-    pub(super) fn at(&self, now: Timestamp, backups: &[StoredBackup]) -> Option<RestoreTarget> {
+    pub(crate) fn at(&self, now: Timestamp, backups: &[StoredBackup]) -> Option<RestoreTarget> {
         Some(match self {
             Self::Exact(target) => *target,
             Self::Ago(ago) => RestoreTarget::Time(now.checked_add(*ago).unwrap_or(Timestamp::UNIX_EPOCH)),
@@ -37,7 +37,7 @@ impl TypedTime {
     }
 }
 
-pub(super) fn parse(text: &str) -> Result<TypedTime, &'static str> {
+pub(crate) fn parse(text: &str) -> Result<TypedTime, &'static str> {
     // Without any configuration, the local time is UTC.
     let zone = TimeZone::try_system().ok().or_else(|| std::env::var_os("TZ").is_none().then_some(TimeZone::UTC));
     in_zone(text.trim(), zone.as_ref())

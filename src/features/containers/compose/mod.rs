@@ -3,7 +3,7 @@
 //! A resource for each container would start them one after the other, and restart all that follow a changed one.
 
 pub(super) mod rules;
-pub(super) mod settings;
+pub(crate) mod settings;
 pub(crate) mod update;
 
 use crate::desired::Spec;

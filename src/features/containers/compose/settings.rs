@@ -9,10 +9,11 @@ use std::fmt::Write;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde_json::{Value, json};
+use sha2::{Digest, Sha256};
 
 use super::FOLDER;
 use crate::desired::resources::Compose;
-use crate::desired::rules::services::ServiceResource;
+use crate::desired::rules::services::{ServiceResource, all_resources};
 use crate::desired::{Mount, Resource, Spec};
 use crate::features::containers::images::wanted::WantedImage;
 use crate::features::containers::{mappings, mariadb};
@@ -32,6 +33,21 @@ pub(super) fn storage<'a>(spec: &'a Spec, entry: &ServiceResource<'_>) -> Option
 }
 
 pub(super) fn text(spec: &Spec, entry: &ServiceResource<'_>, compose: &Compose) -> Stdin {
+    Stdin::Concealed {
+        version: compose.application.0.version.clone(),
+        text: Concealed(lines(spec, entry, compose).into()),
+    }
+}
+
+/// Each snapshot has the checksum of the settings of its time. `None` if the service has no application.
+pub(crate) fn checksum(spec: &Spec, service: &ServiceName) -> Option<String> {
+    all_resources(spec).filter(|it| it.service_name == service).find_map(|entry| {
+        let Resource::Compose(compose) = entry.resource else { return None };
+        Some(BASE64.encode(Sha256::digest(lines(spec, &entry, compose))))
+    })
+}
+
+fn lines(spec: &Spec, entry: &ServiceResource<'_>, compose: &Compose) -> String {
     let application = &compose.application.0;
     let mut text = format!("#\tformat\t{FORMAT}\n#\tsecrets\t{}\n", json!(application.secrets));
     for (name, container) in &application.containers {
@@ -58,5 +74,5 @@ pub(super) fn text(spec: &Spec, entry: &ServiceResource<'_>, compose: &Compose) 
             }
         }
     }
-    Stdin::Concealed { version: application.version.clone(), text: Concealed(text.into()) }
+    text
 }

@@ -11,7 +11,7 @@ use crate::desired::rules::services::{ServiceResource, all_resources};
 use crate::desired::{Resource, conditions};
 use crate::model::{
     Cause, Command, Difference, FieldKind, Next, NodeName, Observed, Output, Place, Program, Query, Risk, Script,
-    Sentence, Step, Subject, SubjectKind, UnknownReason, Verb, Work, script,
+    Sentence, ServiceName, Step, Subject, SubjectKind, UnknownReason, Verb, Work, script,
 };
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
@@ -54,6 +54,15 @@ pub(crate) fn changes_of_file(
     changed.known().filter(|_| exists.known() == Some(&true)).cloned()
 }
 
+/// Whether each node that answers has the settings of the spec for the next start.
+pub(crate) fn is_on_nodes(cx: &PlanContext<'_>, service: &ServiceName) -> bool {
+    all_resources(cx.spec).filter(|it| it.service_name == service).all(|entry| {
+        let Resource::Compose(compose) = entry.resource else { return true };
+        let mut nodes = cx.spec.eligible_nodes(entry.service).into_iter().filter(|it| cx.answers(it));
+        nodes.all(|node| changes_of_file(cx, &entry, compose, node).is_some_and(|it| it.is_empty()))
+    })
+}
+
 /// Whether a container is new or removed. Each has these two keys, and no edit changes both.
 pub(crate) fn is_whole(keys: &[String]) -> bool {
     ["storage", "restart"].iter().all(|key| keys.iter().any(|it| it == key))
@@ -91,7 +100,12 @@ pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
                 let command =
                     Command::changes(Program::Tool(PROGRAM), ["update", name.as_str()]).within(LONGEST_UPDATE);
                 let step = Step::run(&subject, Verb::Replace, summary, Place::On(node.clone()), command);
-                explained(after_all_nodes(cx, &entry, step), (&entry, node), compose, &changed)
+                let step = explained(after_all_nodes(cx, &entry, step), (&entry, node), compose, &changed);
+                let snapshot = settings::storage(cx.spec, &entry).filter(|it| it.has_snapshots());
+                snapshot
+                    .map(|it| Difference::new(it.path.as_str(), "gets a snapshot first"))
+                    .into_iter()
+                    .fold(step, Step::because)
             }
         };
         if matches!(&step.work, Work::Run(run) if run.risk > Risk::Safe) {

@@ -7,12 +7,12 @@ mod nodes;
 mod reserve;
 
 use super::obstacles;
-use super::program::{self, ImageHeader, ImageTask};
+use super::program::{self, ImageHeader, ImageShape, ImageTask};
 use super::state::ImageMount;
 use crate::desired::sections::images::ImageSize;
 use crate::desired::{conditions, lockstep};
 use crate::features::lockstep::state::MountAgent;
-use crate::model::{Condition, Difference, ServiceName, Step, SubjectState, UnknownReason, Verb};
+use crate::model::{Condition, Difference, Risk, ServiceName, Step, SubjectState, UnknownReason, Verb};
 use crate::observed::PlanContext;
 use crate::plan::planner::Assessment;
 use jobs::{ImageJob, POLL, subject};
@@ -84,36 +84,48 @@ fn assess_image(image: &ImageMount<'_>, images: &[ImageMount<'_>], found: &mut A
 fn create(image: &ImageMount<'_>, outline: &[String]) -> Option<ImageJob> {
     let (desired, volume) = (image.mount.image.filter(|_| image.header().is_none())?, &image.mount.volume);
     let size = reserve::first_size(desired.size);
-    let task = ImageTask::Create { is_live: image.mount.uses_image(), size, outline };
+    let snapshots = image.snapshot_counts();
+    let task = ImageTask::Create { is_live: image.mount.uses_image(), shape: ImageShape { size, snapshots, outline } };
     let (summary, outcome) = (format!("create an image on volume {volume}"), "the image to be created".to_owned());
     let job = ImageJob::new(image, (Verb::Create, worker(image)?), &task, summary, outcome);
     // Pacemaker may have a configuration that mounts the volume itself.
     let answers = (image.agent() == MountAgent::Unknown).then(|| conditions::has_dc(image.cx.spec));
     let options = image.volume.uses_lockstep().then(|| lockstep::options_set(volume));
     let job = job.with(|step| answers.into_iter().chain(options).fold(step, Step::requires));
-    Some(job.with(|step| moves::with_pause(image, step.because(Difference::new("size", size.to_string())))))
+    let differences = [
+        Some(Difference::new("size", size.to_string())),
+        snapshots.map(|it| Difference::new("snapshots", it.to_string())),
+    ];
+    Some(job.with(|step| moves::with_pause(image, differences.into_iter().flatten().fold(step, Step::because))))
 }
 
-/// The job that grows the image, or brings its outline up to date.
+/// The job that grows the image, or brings its snapshots or its outline up to date.
 fn adjust(image: &ImageMount<'_>, outline: &[String]) -> Option<ImageJob> {
     let (size, volume, header) = (image.mount.image?.size, &image.mount.volume, image.header());
     let before = header.map_or(reserve::first_size(size), |header| ImageSize::of_bytes(header.size));
     let is_outlined = header.is_none_or(|header| header.outline == outline);
-    let (action, difference) = if before < size {
-        ("grow", Difference::changed("size", before.to_string(), size.to_string()))
-    } else if is_outlined {
-        return None;
-    } else {
-        ("record the database of", Difference::new("outline", outline.join(" ")))
-    };
+    let snapshots = image.snapshot_counts();
+    let counts = header.and_then(|it| it.snapshots).zip(snapshots).filter(|(old, new)| old != new);
+    let changes = [
+        (before < size).then(|| ("grow", Difference::changed("size", before.to_string(), size.to_string()))),
+        counts.map(|(old, new)| {
+            ("set the snapshots of", Difference::changed("snapshots", old.to_string(), new.to_string()))
+        }),
+        (!is_outlined).then(|| ("record the database of", Difference::new("outline", outline.join(" ")))),
+    ];
+    let action = changes.iter().flatten().next()?.0;
     let (summary, outcome) =
         (format!("{action} the image on volume {volume}"), "the image to be up to date".to_owned());
-    let job =
-        ImageJob::new(image, (Verb::Grow, worker(image)?), &ImageTask::Adjust { size, outline }, summary, outcome);
+    let task = ImageTask::Adjust(ImageShape { size, snapshots, outline });
+    let mut job = ImageJob::new(image, (Verb::Grow, worker(image)?), &task, summary, outcome);
+    job = job.with(|step| changes.into_iter().flatten().map(|(_, it)| it).fold(step, Step::because));
+    if counts.is_some_and(|(old, new)| new.keeps_fewer_than(old)) {
+        job = job.with(|step| step.at_risk(Risk::Destructive, "the snapshots beyond these numbers are removed"));
+    }
     // Only one program can have the image, so a new service goes first.
     let is_new = is_outlined && image.mount.uses_image() && image.in_cib() != Some(true);
     let started = is_new.then(|| conditions::pacemaker_configured(image.cx.spec));
-    Some(job.with(|step| started.into_iter().fold(step.because(difference), Step::requires)))
+    Some(job.with(|step| started.into_iter().fold(step, Step::requires)))
 }
 
 /// What must hold before Pacemaker begins to mount the images of `service`.

@@ -6,6 +6,8 @@ use serde::Deserialize;
 
 use crate::desired::resources::mount::IMAGE_PROGRAM;
 use crate::desired::sections::images::ImageSize;
+use crate::desired::sections::snapshots::SnapshotCounts;
+use crate::features::snapshots::program::SnapshotReport;
 use crate::model::{AbsPath, Command, Output, Program, Query, ReadError, Script, VolumeName, script};
 use crate::tools::node::installation::{Installation, OwnFile};
 use crate::tools::node::runtime::{agent_launcher, resource_agent};
@@ -14,8 +16,8 @@ use crate::tools::{field, rows, succeeded};
 const QUERY_IMAGE: Script = script!("query-image", "../scripts/sync-flag.sh", "../scripts/query-image.sh");
 const SYNC_SHARDS: Script = script!("sync-shards", "../scripts/sync-flag.sh", "../scripts/sync-shards.sh");
 const UNSYNC_SHARDS: Script = script!("unsync-shards", "../scripts/unsync-shards.sh");
-/// The version of the header that this release reads.
-const HEADER_FORMAT: u32 = 1;
+/// The latest version of the header that this release reads.
+const HEADER_FORMAT: u32 = 2;
 const SHARD_BYTES: u64 = 16 << 20;
 /// The progress of a job begins with this while its client creates shards.
 pub(super) const ALLOCATING: &str = "allocating";
@@ -47,6 +49,8 @@ pub(crate) struct ImageHeader {
     /// Whether the file system has had an I/O error since its last check.
     #[serde(default)]
     pub(super) needs_check: bool,
+    /// Only btrfs has them.
+    pub(super) snapshots: Option<SnapshotCounts>,
     /// The patterns of the files that have a copy beside the image.
     #[serde(skip)]
     pub(super) outline: Vec<String>,
@@ -72,6 +76,7 @@ pub(crate) struct ImageReport {
     pub(super) failure: Option<String>,
     /// The free bytes in the file system, if the service has it mounted here.
     pub(super) free: Option<u64>,
+    pub(super) snapshots: Option<SnapshotReport>,
     pub(super) header: Option<ImageHeader>,
     /// A block that each mount needs, and that has wrong contents on this brick, such as `superblock`.
     pub(super) damaged: Option<String>,
@@ -106,6 +111,7 @@ fn read_report(output: &Output) -> Result<ImageReport, ReadError> {
             "job" => report.job = Some(value.to_owned()),
             "failure" => report.failure = Some(value.to_owned()),
             "free" => report.free = field(value)?,
+            "snapshots" => report.snapshots = Some(SnapshotReport::read(value)?),
             // A heal sets the size of a file before it copies the contents.
             "header" if value.is_empty() => {}
             "header" => report.header = Some(read_header(value)?),
@@ -126,7 +132,7 @@ fn read_report(output: &Output) -> Result<ImageReport, ReadError> {
 }
 
 fn read_header(text: &str) -> Result<ImageHeader, ReadError> {
-    let header = serde_json::from_str(text).ok().filter(|header: &ImageHeader| header.format == HEADER_FORMAT);
+    let header = serde_json::from_str(text).ok().filter(|header: &ImageHeader| header.format <= HEADER_FORMAT);
     header.ok_or_else(|| ReadError::Garbled("the header of the image is damaged, or is from a newer bricklayer".into()))
 }
 
@@ -135,23 +141,27 @@ pub(super) fn set_synced(brick: &AbsPath, is_synced: bool) -> Command {
     Command::changes(Program::Script(script), [brick.as_str()]).within(Duration::from_secs(600))
 }
 
+#[derive(Clone, Copy)]
+pub(super) struct ImageShape<'a> {
+    pub(super) size: ImageSize,
+    /// A new image has btrfs with them, and XFS without.
+    pub(super) snapshots: Option<SnapshotCounts>,
+    pub(super) outline: &'a [String],
+}
+
 /// Slow work, which runs in the background on one node.
 pub(super) enum ImageTask<'a> {
     Create {
         is_live: bool,
-        size: ImageSize,
-        outline: &'a [String],
+        shape: ImageShape<'a>,
     },
     /// Creates the shards for this size on a brick of the node.
     Reserve {
         brick: &'a AbsPath,
         size: ImageSize,
     },
-    /// Grows the image, and sets the files of its outline.
-    Adjust {
-        size: ImageSize,
-        outline: &'a [String],
-    },
+    /// Grows the image, and sets the rest of its shape.
+    Adjust(ImageShape<'a>),
     /// Without a version of the CIB, the service goes on running.
     Copy {
         into_image: bool,
@@ -163,16 +173,20 @@ pub(super) enum ImageTask<'a> {
 
 impl ImageTask<'_> {
     pub(super) fn start(&self, volume: &VolumeName) -> Command {
-        let sized = |task: &[&str], size: &ImageSize, outline: &[String]| {
-            let words = task.iter().map(ToString::to_string).chain([size.bytes().to_string()]);
+        let shaped = |task: &[&str], &ImageShape { size, snapshots, outline }: &ImageShape<'_>| {
+            let counts =
+                snapshots.map(|it| ["--snapshots".to_owned(), format!("{},{},{}", it.hourly, it.daily, it.weekly)]);
+            let words = task
+                .iter()
+                .map(ToString::to_string)
+                .chain(counts.into_iter().flatten())
+                .chain([size.bytes().to_string()]);
             words.chain(outline.iter().cloned()).collect::<Vec<_>>()
         };
         let task = match self {
-            Self::Create { is_live, size, outline } => {
-                sized(&["create", if *is_live { "live" } else { "spare" }], size, outline)
-            }
-            Self::Reserve { brick, size } => sized(&["reserve", brick.as_str()], size, &[]),
-            Self::Adjust { size, outline } => sized(&["adjust"], size, outline),
+            Self::Create { is_live, shape } => shaped(&["create", if *is_live { "live" } else { "spare" }], shape),
+            Self::Reserve { brick, size } => vec!["reserve".to_owned(), brick.to_string(), size.bytes().to_string()],
+            Self::Adjust(shape) => shaped(&["adjust"], shape),
             Self::Copy { into_image, cib_version } => {
                 ["move", if *into_image { "in" } else { "out" }, cib_version.unwrap_or("-")].map(str::to_owned).into()
             }
@@ -194,6 +208,6 @@ mod tests {
         let header = r#"{"format": 1, "serial": 3, "state": "live", "size": 9, "has_copy": false, "equal_at": ""}"#;
         assert_eq!(read(header).unwrap().header.map(|it| it.state), Some(ImagePhase::Live));
         assert_eq!(read("").unwrap().header, None);
-        assert!(read(&header.replace("1,", "2,")).is_err() && read(&header[..40]).is_err());
+        assert!(read(&header.replace("1,", "3,")).is_err() && read(&header[..40]).is_err());
     }
 }

@@ -17,10 +17,12 @@ elif [ -e "$run/failure" ]; then
   line failure "$(cat "$run/failure")"
 fi
 
-# XFS answers this from memory, also while the volume stalls.
-if [ -b "/dev/bricklayer/$volume" ] && path=$(findmnt -ncf -o TARGET -S "/dev/bricklayer/$volume") &&
+# The file system answers this from memory, also while the volume stalls. btrfs can have another name for the device.
+if [ -b "/dev/bricklayer/$volume" ] &&
+  path=$(findmnt -ncf -o TARGET -S "/dev/bricklayer/$volume" || findmnt -nc -o TARGET -M "$run/top") &&
   blocks=$(stat -f -c '%a %S' -- "$path" 2>/dev/null); then
   line free "$((${blocks% *} * ${blocks#* }))"
+  if [ -e "$run/snapshots.json" ] && report=$(cat "$run/snapshots.json"); then line snapshots "$report"; fi
 fi
 
 if [ -b "/dev/bricklayer/$volume" ] && [ ! -e "$run/server" ]; then line serverless -; fi

@@ -164,7 +164,7 @@ sync_each() (
 )
 
 # is_in_image: in that file system, the `syncfs` of the server reaches the bricks.
-is_in_image() { case $(findmnt -n -c -o SOURCE -T "$data") in /dev/bricklayer/*) ;; *) return 1 ;; esac; }
+is_in_image() { case $(findmnt -n -c -o SOURCE -T "$data") in /dev/bricklayer/* | */bricklayer-files.*) ;; *) return 1 ;; esac; }
 
 # was_shut_down: whether the server was shut down cleanly. Then it does not sync its files.
 was_shut_down() {

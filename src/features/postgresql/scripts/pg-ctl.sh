@@ -20,7 +20,7 @@ if [ ! -x "$real" ]; then real=pg_ctl; fi
 
 # has_own_agent: whether the mount is a volume in lockstep, whose source is the socket of glusterd, or an image.
 has_own_agent() {
-  case $(findmnt -n -c -o SOURCE -T "$data" 2>/dev/null) in *.unix | /dev/bricklayer/*) ;; *) return 1 ;; esac
+  case $(findmnt -n -c -o SOURCE -T "$data" 2>/dev/null) in *.unix | /dev/bricklayer/* | */bricklayer-files.*) ;; *) return 1 ;; esac
 }
 
 # checkpoint: writes the changed pages while clients can still work, which leaves little for the shutdown.

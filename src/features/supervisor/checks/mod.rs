@@ -10,6 +10,7 @@ use std::time::Duration;
 use crate::desired::resources::Compose;
 use crate::desired::roles::SpecRules;
 use crate::desired::{Spec, conditions};
+use crate::features::snapshots;
 use crate::model::Risk;
 use crate::model::{Cause, Findings, Next, NodeName, Observed, Step, Subject, SubjectKind, UnknownReason, Verb};
 use crate::observed::PlanContext;
@@ -80,10 +81,17 @@ fn await_answer(cx: &PlanContext<'_>, resource: &CheckedResource<'_>) -> Option<
             ProbeResult::Overdue(reason) => {
                 let log = resource.log_hint(cx);
                 let hint = match resource.compose {
-                    Some(Compose { file, .. }) => format!(
-                        "correct {file} or its .env, or undo their last edit to go back, then run {}; {log}",
-                        cx.suggest(Next::ApplyAllowing(&[Risk::Disruptive]))
-                    ),
+                    Some(Compose { file, .. }) => {
+                        let apply = cx.suggest(Next::ApplyAllowing(&[Risk::Disruptive]));
+                        match snapshots::undo_hint(cx, resource.service) {
+                            Some(undo) => format!(
+                                "to undo the update with its data, run {undo}; or correct {file} or its .env, and run {apply}; {log}"
+                            ),
+                            None => format!(
+                                "correct {file} or its .env, or undo their last edit to go back, then run {apply}; {log}"
+                            ),
+                        }
+                    }
                     None => format!("correct the program or its `check`, then run the same command again; {log}"),
                 };
                 blocked(Cause::Failed, reason.clone(), hint)
