@@ -442,15 +442,11 @@ impl Quickstart {
 }
 
 #[test]
-fn a_backup_stops_a_container_by_default_but_a_deployed_one_only_if_that_is_allowed() {
-    let cluster = Quickstart(tempfile::tempdir().unwrap());
-    cluster.set_password("first");
-    let container = "container: {name: vault, image: docker.io/vaultwarden/server:1, volumes: ['/srv/db/v:/data']}";
-    let spec = format!(
-        "{}- {container}\n{BACKUP}",
-        include_str!("../specs/quickstart.yaml").split_once("- postgresql").unwrap().0
-    );
-    fs::write(cluster.0.path().join("c.yaml"), spec).unwrap();
+fn on_xfs_a_backup_stops_a_container_by_default_but_a_deployed_one_only_if_that_is_allowed() {
+    let cluster = Quickstart::with_container("{size: 1GiB, filesystem: xfs}", "");
+    cluster.run("apply --yes", 0, &["stops service db"]);
+    // The image keeps its file system.
+    cluster.write_container("1GiB", "");
     cluster.run("apply --yes", 0, &[]);
     assert!(cluster.settings().contains("\nstop="));
     cluster.forget_settings(&["stop=", "verify_"]);
@@ -461,6 +457,47 @@ fn a_backup_stops_a_container_by_default_but_a_deployed_one_only_if_that_is_allo
     cluster.run("simulate pass 5m", 0, &[]);
     assert!(!cluster.run("status -v", 0, &["nightly yes"]).contains("ago never"));
     cluster.run("plan", 0, &["no changes"]);
+}
+
+impl Quickstart {
+    /// Writes a spec in which a container writes to this storage.
+    fn with_container(storage: &str, backup_keys: &str) -> Self {
+        let cluster = Self(tempfile::tempdir().unwrap());
+        cluster.set_password("first");
+        cluster.write_container(storage, backup_keys);
+        cluster
+    }
+
+    fn write_container(&self, storage: &str, backup_keys: &str) {
+        let container = "container: {name: vault, image: docker.io/vaultwarden/server:1, volumes: ['/srv/db/v:/data']}";
+        let (start, _) = include_str!("../specs/quickstart.yaml").split_once("- postgresql").unwrap();
+        let (before, after) = start.split_once("    storage: ").unwrap();
+        let start = format!("{before}    storage: {storage}\n{}", after.split_once('\n').unwrap().1);
+        let backups = BACKUP.replace("db,", &format!("db, {backup_keys}"));
+        fs::write(self.0.path().join("c.yaml"), format!("{start}- {container}\n{backups}")).unwrap();
+    }
+}
+
+#[test]
+fn a_backup_of_storage_with_snapshots_stops_nothing_unless_the_spec_asks() {
+    let cluster = Quickstart::with_container("1GiB", "");
+    assert!(!cluster.run("apply --yes", 0, &[]).contains("stops service"));
+    assert!(!cluster.settings().contains("\nstop=") && cluster.settings().contains("\nfallback_stop="));
+    cluster.write_container("1GiB", "stop: true,");
+    cluster.run("apply --yes", 0, &[]);
+    assert!(cluster.settings().contains("\nstop=") && !cluster.settings().contains("\nfallback_stop="));
+}
+
+#[test]
+fn a_restore_overwrites_only_files_and_shows_what_that_costs() {
+    let overwrite = "backup restore nightly --to latest --overwrite";
+    let cluster = Quickstart::with_container("1GiB", "");
+    cluster.run("apply --yes", 0, &[]);
+    cluster.run("backup run nightly", 0, &[]);
+    cluster.run(overwrite, 3, &["all snapshots", "is stopped until all files", "--allow destructive --overwrite"]);
+    cluster.run(&format!("{overwrite} --allow destructive"), 0, &["is restored"]);
+    cluster.run("status", 0, &[]);
+    Quickstart::deploy(BACKUP).run(overwrite, 3, &["only for files"]);
 }
 
 #[test]

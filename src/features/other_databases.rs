@@ -33,7 +33,7 @@ impl Notices for OtherDatabases {
 
 /// The backups that copy the files of a database while it runs, each with a message and a hint.
 fn live_copies(spec: &Spec) -> impl Iterator<Item = (&BackupName, String, &'static str)> {
-    Job::all(spec).filter(|job| job.desired.stop == Some(false) && job.has_database_files()).flat_map(move |job| {
+    Job::all(spec).filter(|job| job.desired.stop == Some(false) && job.copies_live_database()).flat_map(move |job| {
         let (name, hint) = (job.name, job.advice_for_database());
         databases_on(spec, &job.mount.volume).map(move |entry| {
             let program = match entry.resource {

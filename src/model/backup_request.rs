@@ -42,6 +42,8 @@ pub enum BackupTask {
     Clean,
     /// Restore next to the current data on the volume.
     Stage(RestoreTarget),
+    /// Check the backup and save the current files, so that `Swap` can delete them before it restores.
+    StageOverwrite(RestoreTarget),
     /// Replace the current data with the staged data.
     Swap,
     /// Undo a restore that is not finished.

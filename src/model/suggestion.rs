@@ -27,6 +27,7 @@ pub enum Next<'a> {
     Heal(&'a str),
     Rebalance(&'a str),
     Restore(&'a BackupName, RestoreTarget),
+    Overwrite(&'a BackupName, RestoreTarget),
     CancelRestore(&'a BackupName),
     /// The mount and the snapshot.
     RollBack(&'a str, &'a str),
@@ -67,6 +68,7 @@ impl fmt::Display for Next<'_> {
             Self::Heal(volume) => write!(f, "volume heal {volume}"),
             Self::Rebalance(volume) => write!(f, "volume rebalance {volume}"),
             Self::Restore(backup, to) => write!(f, "backup restore {backup} --to {to} --allow destructive"),
+            Self::Overwrite(backup, to) => write!(f, "{} --overwrite", Self::Restore(backup, *to)),
             Self::CancelRestore(backup) => write!(f, "backup restore {backup} --cancel --allow destructive"),
             Self::RollBack(mount, snapshot) => write!(f, "snapshot rollback {mount} --to {snapshot}"),
             Self::ReleaseSnapshots(mount) => write!(f, "snapshot release {mount}"),

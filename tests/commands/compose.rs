@@ -44,7 +44,9 @@ fn each_edit_shows_in_the_plan_without_its_values_and_an_earlier_version_comes_b
         folder.write(name, text);
     }
     folder.write("pdu.community", "x");
-    assert_shows(run("plan -v", 2), &["pull docker.io/library/postgres:17", "stops service app"]);
+    let plan = run("plan -v", 2);
+    assert!(!plan.contains("stops service app"), "{plan}");
+    assert_shows(plan, &["pull docker.io/library/postgres:17"]);
     run("-vv apply --yes", 0);
     assert_shows(run("status", 0), &["healthy"]);
 

@@ -19,12 +19,11 @@ from .tick import tick
 KINDS: dict[str, Callable[[Backup], Source]] = {"files": Files, "database": Postgresql, "mariadb": Mariadb}
 
 
-def exchange(source: Source, move: Callable[[Source], None]) -> None:
+def exchange(source: Source, *, goes_back: bool) -> None:
     source.backup.need_mount()
     jobs.interrupt_jobs(source)
     with locked(source.backup.run / "lock"):
-        source.need_stopped()
-        move(source)
+        restore.exchange(source, goes_back=goes_back)
 
 
 COMMANDS: dict[str, Callable[..., object]] = {
@@ -34,8 +33,8 @@ COMMANDS: dict[str, Callable[..., object]] = {
     "remove": setup.remove_backup,
     "tick": tick,
     "start": jobs.start_job,
-    "swap": lambda source: exchange(source, restore.swap),
-    "swap-back": lambda source: exchange(source, restore.swap_back),
+    "swap": lambda source: exchange(source, goes_back=False),
+    "swap-back": lambda source: exchange(source, goes_back=True),
     "catalog": lambda source: print(setup.read_repository(source).text, end=""),
     "query": lambda source, job="": print("".join(map(as_line, query(source, job))), end=""),
     "job": jobs.run_job,

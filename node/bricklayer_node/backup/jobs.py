@@ -38,7 +38,7 @@ def start_job(source: Source, job: str, task: str, *arguments: str) -> None:
     backup = source.backup
     if units.is_active(backup.job_unit(job)):
         return
-    if task == "stage":
+    if task in ("stage", "swap", "swap-back"):
         interrupt_jobs(source)
     elif task == "finish":
         stop_jobs(backup)
@@ -90,10 +90,10 @@ def attempt(source: Source, task: str, *arguments: str) -> tuple[bool, str]:
 def run_job(source: Source, job: str, task: str, *arguments: str) -> None:
     backup = source.backup
     with locked(backup.run / "lock"):
-        if task in ("backup", "verify", "stage", "put-back"):
+        if task in ("backup", "verify", "stage", "swap", "swap-back", "put-back"):
             record(backup.run / "interruptible", job)
         if task == "stage":
-            arguments = (*arguments, job)
+            arguments = (arguments[0], job, *arguments[1:])
         elif task == "backup":
             # A user may have to free the repository, in which no new backup can age the old ones.
             arguments = ("".join(arguments), str(now()))

@@ -1,17 +1,26 @@
 """The phase of a restore. It is on the volume, so that any node can continue it. Each phase can be repeated:
 
 staging → staged → clearing → filling → swapped      and back:      unfilling → unclearing → returned
+
+A restore that overwrites has `erasing` in place of `clearing`, and `unerasing` in place of `unfilling`.
 """
 
+import os
+from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
 
 from ..files import replace_file, sync
-from .settings import Backup
+from .image import Image, no_flood
+from .settings import STAGING, Backup
 from .system import BackupError, as_line, exists, record, remove
+
+# In these, the data in use is complete: either the old or the restored one.
+WHOLE = ("none", "staging", "staged", "swapped", "returned")
+OVERWRITE = "overwrite"
 
 
 def read_phase(backup: Backup) -> list[str]:
-    """The phase, the time that is restored, and the job that has staged it."""
+    """The phase, the time that is restored, the job that has staged it, and `overwrite` if it does so."""
     file = backup.staging / "phase"
     return file.read_text().rstrip("\n").split("\t") if exists(file) else ["none"]
 
@@ -21,8 +30,22 @@ def phase(backup: Backup) -> str:
 
 
 def is_whole(backup: Backup) -> bool:
-    """Whether the data in use is complete: either the old or the restored one."""
-    return phase(backup) in ("none", "staging", "staged", "swapped", "returned")
+    return phase(backup) in WHOLE
+
+
+def overwrites(backup: Backup) -> bool:
+    return OVERWRITE in read_phase(backup)[3:]
+
+
+def is_torn(snapshot: Path) -> bool:
+    """Whether it was taken after an interruption had left a part of the data exchanged."""
+    files = (snapshot / name / "phase" for name in (STAGING, f"{STAGING}-files"))
+    return any(it.read_text().partition("\t")[0] not in WHOLE for it in files if it.is_file())
+
+
+def without_torn_snapshots(backup: Backup) -> AbstractContextManager[None]:
+    """A rollback to one would start the service on a part of its data. So none may outlast the exchange."""
+    return image.paused(is_torn) if (image := Image.of(backup)) else nullcontext()
 
 
 def need_whole(backup: Backup) -> None:
@@ -46,10 +69,17 @@ def copy_phase(backup: Backup) -> None:
 
 def remove_staging(backup: Backup) -> None:
     """Renames first, because a part of the directory would look like an unfinished restore."""
-    old = Path(f"{backup.staging}.old")
-    remove(old)
+    remove_unused(backup)
     if exists(backup.staging):
-        backup.staging.rename(old)
+        backup.staging.rename(f"{backup.staging}.old")
     sync(backup.root)
     copy_phase(backup)
-    remove(old)
+    remove_unused(backup)
+
+
+def remove_unused(backup: Backup) -> None:
+    """Removes the folder of a restore that has ended. A power cut or a rollback can also leave one."""
+    if os.path.lexists(old := Path(f"{backup.staging}.old")):
+        has_data = any(files for name in ("new", "old") for _, _, files in os.walk(old / name))
+        with no_flood(backup) if has_data else nullcontext():
+            remove(old)

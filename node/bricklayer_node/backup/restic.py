@@ -21,6 +21,8 @@ from .system import MIB, BackupError, exists, lines_of, remove
 
 RESERVE_MIB = 32
 BATCH = 10_000
+# The tag of the files that a restore overwrites. They lack the tag `complete`, so they expire after a day.
+REPLACED = "replaced"
 # The bytes per second that a scheduled test reads.
 TEST_RATE = 50 * MIB
 

@@ -5,10 +5,10 @@ import time
 from ..commands import PROGRAMS, CommandError, run
 from ..files import read_text, replace_file
 from .catalog import find_target, run_limited
-from .phases import enter, need_whole, phase, read_phase, remove_staging
+from .phases import OVERWRITE, enter, need_whole, overwrites, phase, read_phase, remove_staging, without_torn_snapshots
 from .settings import Backup
 from .source import Source
-from .system import BackupError, exists, install_folder, names_in, record
+from .system import BackupError, NoRoomError, exists, install_folder, names_in, record
 
 
 def make_staging(backup: Backup) -> None:
@@ -24,7 +24,7 @@ def make_staging(backup: Backup) -> None:
         install_folder(backup.staging, 0o711)
 
 
-def stage(source: Source, target: str, job: str) -> None:
+def stage(source: Source, target: str, job: str, mode: str = "") -> None:
     backup = source.backup
     backup.need_mount()
     # The files and the database of a volume share the hold of their service.
@@ -33,12 +33,24 @@ def stage(source: Source, target: str, job: str) -> None:
         hint = "`bricklayer status` with the cluster's spec shows how to continue or cancel it"
         raise BackupError(f"another restore is not finished; {hint}")
     is_own = read_text(backup.staging / "backup") == f"{backup.name}\n"
-    if target == "latest" or read_phase(backup)[:2] != ["staged", target] or not is_own:
+    details = [target, job, *([OVERWRITE] if mode == OVERWRITE else [])]
+    if target == "latest" or read_phase(backup)[:2] != ["staged", target] or not is_own or mode or overwrites(backup):
         make_staging(backup)
-        enter(backup, "staging", target, job)
+        enter(backup, "staging", *details)
         record(backup.staging / "backup", backup.name)
-        source.stage(backup.staging / "new", find_target(backup, target))
-    enter(backup, "staged", target, job)
+        if mode == OVERWRITE:
+            source.stage_overwrite(find_target(backup, target))
+        else:
+            stage_copy(source, target)
+    enter(backup, "staged", *details)
+
+
+def stage_copy(source: Source, target: str) -> None:
+    try:
+        source.stage(source.backup.staging / "new", find_target(source.backup, target))
+    except NoRoomError as error:
+        hint = "" if source.backup.is_of_database() else "add `--overwrite` to delete the current files first, or "
+        raise NoRoomError(f"{error}; {hint}enlarge the storage") from None
 
 
 def list_old(backup: Backup) -> str:
@@ -84,6 +96,15 @@ def swap_back(source: Source) -> None:
         source.note_cancellation()
         enter(backup, "returned")
     update_outline()
+
+
+def exchange(source: Source, *, goes_back: bool) -> None:
+    """The programs of the service are stopped."""
+    source.need_stopped()
+    if overwrites(source.backup):
+        source.overwrite(goes_back=goes_back)
+    with without_torn_snapshots(source.backup):
+        swap_back(source) if goes_back else swap(source)
 
 
 def finish(source: Source) -> None:

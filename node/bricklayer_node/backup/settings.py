@@ -49,6 +49,8 @@ class Backup:
         # The database on the same volume must never take a restore of the files for its own.
         self.staging = self.root / (f"{STAGING}-files" if values["databases"] else STAGING)
         self.path_staging = self.root / f"{STAGING}-path-{name}"
+        # A backup stops this resource of Pacemaker. With `fallback_stop`, it does so only if it cannot read a snapshot.
+        self.first_program = values["stop"] or values["fallback_stop"]
         # The output of the running program, which shows the progress.
         self.log = self.run / "log"
         self.timer, self.service = f"bricklayer-backup-{name}.timer", f"bricklayer-backup-{name}.service"

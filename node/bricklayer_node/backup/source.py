@@ -125,6 +125,14 @@ class Source(ABC):
     def stage(self, folder: Path, target: Target) -> None:
         """Restores to `data` in the folder, which is on the volume."""
 
+    def stage_overwrite(self, target: Target) -> None:
+        """Prepares a restore that deletes the data in use first."""
+        raise BackupError("only files can be overwritten")
+
+    def overwrite(self, *, goes_back: bool) -> None:
+        """Deletes the data in use, and extracts the other data for `put_in`."""
+        raise BackupError("only files can be overwritten")
+
     def need_stopped(self) -> None:
         """Fails if a program would notice an exchange of the data."""
 

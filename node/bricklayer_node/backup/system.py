@@ -15,6 +15,10 @@ class BackupError(Exception):
     """Its text is for the user."""
 
 
+class NoRoomError(BackupError):
+    """A restore does not fit."""
+
+
 class TooLargeError(BackupError):
     """A test does not restore a backup of this size."""
 
@@ -73,4 +77,4 @@ def need_space(folder: Path, size: int) -> None:
     """Fails unless it fits, with a tenth and 128 MiB to spare."""
     needed, free = (size + size // 10) // MIB + 128, free_bytes(folder) // MIB
     if free < needed:
-        raise BackupError(f"the restore needs {needed} MiB in {folder.resolve()}, but only {free} MiB are free")
+        raise NoRoomError(f"the restore needs {needed} MiB in {folder.resolve()}, but only {free} MiB are free")

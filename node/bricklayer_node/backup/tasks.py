@@ -7,7 +7,7 @@ from .. import units
 from ..files import locked, read_text
 from . import restore
 from .catalog import Catalog, find_target, refresh_catalog
-from .phases import need_whole, phase
+from .phases import need_whole, overwrites, phase
 from .settings import VOLATILE, Backup, checksum_line
 from .source import Source
 from .system import EXPECTED, BackupError, exists, now, record, remove
@@ -21,8 +21,8 @@ def expire(source: Source, *, makes_room: bool, time: int = 0) -> None:
     # A new `keep` may be meant for another repository, which `configure` has not accepted yet.
     if checksum_line(backup.settings_file) not in read_text(backup.state / "checksums"):
         return
-    # Another node may be restoring one of the backups.
-    if exists(backup.state / "surplus") or phase(backup) == "staging":
+    # Another node may be restoring one of the backups. A restore that overwrites needs the repository to its end.
+    if exists(backup.state / "surplus") or phase(backup) == "staging" or overwrites(backup):
         return
     catalog = Catalog.of(backup)
     fates = catalog.by_fate(backup, time)
@@ -80,6 +80,9 @@ def run_task(source: Source, task: str, *arguments: str) -> object:
         return json.dumps(str(source.put_back(*arguments)))
     if task == "stage":
         restore.stage(source, *arguments)
+    if task in ("swap", "swap-back"):
+        backup.need_mount()
+        restore.exchange(source, goes_back=task == "swap-back")
     if task == "finish":
         restore.finish(source)
     return None

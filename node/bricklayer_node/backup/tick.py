@@ -82,7 +82,7 @@ def run_due_task(source: Source) -> None:
     if not backup.is_mounted() or not is_whole(backup):
         return
     # A restore is about to stop the service itself.
-    if backup.values["stop"] and any(age_of(it.staging) < RETRY_SECONDS for it in backup.peers()):
+    if backup.first_program and any(age_of(it.staging) < RETRY_SECONDS for it in backup.peers()):
         return
     activity = source.activity() if catalog.is_ready else None
     task = due_task(source, catalog, activity) if activity else ()

@@ -52,9 +52,10 @@ pub struct Backup {
     /// it as root, in the folder of the mount. If it fails, so does the backup. Plans show it, so leave out passwords.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub before: Option<String>,
-    /// For files, whether each backup stops the programs of the service: `true`. They are down while it saves what has
-    /// changed since a first pass. The default is `true` for `compose`. Without `before`, it is also `true` if a
-    /// `container` or a database writes to the volume.
+    /// For files, whether each backup stops the programs of the service: `true`. On storage with snapshots, the default
+    /// is `false`, and they are down only while it takes one. Elsewhere, they are down while it saves what has changed
+    /// since a first pass. There, the default is `true` for `compose`, and without `before` also if a `container` or a
+    /// database writes to the volume.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stop: Option<bool>,
     /// Where the backups are stored. Each backup has the folder `CLUSTER/NAME` there.

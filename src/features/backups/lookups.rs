@@ -121,7 +121,7 @@ impl<'a> Job<'a> {
 
     /// How to get a backup from which the database on the volume can be restored.
     pub(crate) fn advice_for_database(&self) -> &'static str {
-        if self.first_program().is_some() && self.other_services().next().is_none() {
+        if self.can_stop() {
             "remove `stop: false` from the backup, or rely only on a dump that its `before` writes"
         } else {
             "rely only on a dump that `before` of the backup writes"
@@ -129,13 +129,26 @@ impl<'a> Job<'a> {
     }
 
     pub(crate) fn copies_live_database(&self) -> bool {
-        self.has_database_files() && !self.stops()
+        self.has_database_files() && !self.stops() && !self.mount.has_snapshots()
     }
 
     /// Whether each backup stops the programs of the service.
     pub(crate) fn stops(&self) -> bool {
-        let can_stop = || self.first_program().is_some() && self.other_services().next().is_none();
-        self.desired.stop.unwrap_or_else(|| self.has_compose() || (self.should_stop() && can_stop()))
+        self.desired.stop.unwrap_or_else(|| !self.mount.has_snapshots() && self.stops_without_snapshot())
+    }
+
+    /// Whether a backup that cannot read a snapshot stops them by default.
+    pub(crate) fn stops_without_snapshot(&self) -> bool {
+        self.desired.stop.is_none() && (self.has_compose() || (self.should_stop() && self.can_stop()))
+    }
+
+    pub(super) fn can_stop(&self) -> bool {
+        self.first_program().is_some() && self.other_services().next().is_none()
+    }
+
+    /// Whether neither a snapshot nor a stop makes the files consistent, and the spec does not accept that.
+    pub(super) fn is_inconsistent(&self) -> bool {
+        !self.mount.has_snapshots() && self.should_stop() && !self.can_stop()
     }
 
     pub(super) fn has_compose(&self) -> bool {
@@ -143,7 +156,7 @@ impl<'a> Job<'a> {
         self.database.is_none() && self.service.is_some_and(|(_, service)| service.resources.iter().any(is_compose))
     }
 
-    /// Whether a copy may not restore unless the programs stop, and the spec makes no choice. Any image can have a database.
+    /// Whether a copy of the files in use may not restore, and the spec makes no choice. Any container can have a database.
     pub(super) fn should_stop(&self) -> bool {
         let mounts = || self.spec.mounts.values().filter(|mount| mount.volume == self.mount.volume);
         let writes = |resource: &Resource| {

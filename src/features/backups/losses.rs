@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 
 use super::lookups::Job;
-use super::{program, report, settings};
+use super::{program, report, rules, settings};
 use crate::desired::sections::retention::{Retention, RetentionRules};
 use crate::model::{
     BackupName, Command, Difference, Findings, NodeName, Output, Place, Program, Query, ReadError, Risk, Script,
@@ -60,6 +60,14 @@ pub(super) fn warn_of_stops(job: &Job<'_>, findings: &mut Findings) {
     if !findings.0.iter().any(|it| it.message == message) {
         let hint = "set `schedule` to a quiet time; `stop: false` avoids the pause, but then only a dump is safe";
         findings.warn(SpecPath::of(["backups"]).at(job.name), "backup-stops", message, hint);
+    }
+}
+
+/// The rules for the spec expect snapshots in an image that has turned out to have XFS.
+pub(super) fn warn_of_inconsistency(job: &Job<'_>, findings: &mut Findings) {
+    let is_reported = |message: &str| job.spec.errors_if_new.iter().any(|it| it.message == message);
+    if let Some((message, hint)) = rules::inconsistency(job).filter(|(message, _)| !is_reported(message)) {
+        findings.warn(SpecPath::of(["backups"]).at(job.name), "backup-source", message, hint);
     }
 }
 

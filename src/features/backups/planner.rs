@@ -23,6 +23,7 @@ pub(super) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     }
     for job in &jobs {
         let state = BackupState::observed(cx, job, None);
+        losses::warn_of_inconsistency(job, &mut found.findings);
         let is_stop_waiting = announce_stop(cx, job, found) && !cx.intent.takes_new_defaults();
         for (node, report) in &state.by_node {
             let mut omitted = Vec::from_iter((is_stop_waiting && !stops_on(cx, job, node)).then_some("stop"));
@@ -65,7 +66,11 @@ fn configured(job: &Job<'_>, node: &NodeName) -> Condition {
 }
 
 fn stops_on(cx: &PlanContext<'_>, job: &Job<'_>, node: &NodeName) -> bool {
-    settings::installed(cx, job, node).is_some_and(|text| !settings::value(&text, "stop").is_empty())
+    has_setting(cx, job, node, "stop") || has_setting(cx, job, node, "fallback_stop")
+}
+
+fn has_setting(cx: &PlanContext<'_>, job: &Job<'_>, node: &NodeName, key: &str) -> bool {
+    settings::installed(cx, job, node).is_some_and(|text| !settings::value(&text, key).is_empty())
 }
 
 /// Returns whether a default would make a deployed backup begin to stop its service.
@@ -105,10 +110,10 @@ fn install(
             step = inputs.iter().cloned().fold(step, Step::requires);
             step = losses::explain(cx, job, step, [old, &text], &mut found.findings);
         }
-        if seen.known().is_some_and(|old| old.is_none() || job.has_compose())
+        let is_first_stop = seen.known().is_some_and(|old| old.is_none() || job.has_compose())
             && !stops_on(cx, job, node)
-            && !omitted.contains(&"stop")
-        {
+            && !omitted.contains(&"stop");
+        if is_first_stop || has_setting(cx, job, node, "fallback_stop") {
             losses::warn_of_stops(job, &mut found.findings);
         }
         found.add_step(step);

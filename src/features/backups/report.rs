@@ -3,7 +3,7 @@
 use jiff::{SignedDuration, Timestamp};
 use serde::Deserialize;
 
-use crate::model::{BackupCheck, Output, ReadError, RestoreTarget, StoredBackup, StoredFile};
+use crate::model::{BackupCheck, BackupName, Next, Output, ReadError, RestoreTarget, StoredBackup, StoredFile};
 use crate::tools::{field, succeeded};
 
 /// The state of a backup on one node. A value is `None` if the node has printed no line for it.
@@ -81,6 +81,15 @@ pub(crate) struct RestoreState {
     pub(crate) target: RestoreTarget,
     /// The id of the job that has staged it.
     pub(crate) job: String,
+    /// Whether it deletes the current files first. The repository has them meanwhile.
+    pub(crate) overwrites: bool,
+}
+
+impl RestoreState {
+    /// The command that continues it.
+    pub(crate) fn continuation<'a>(&self, backup: &'a BackupName) -> Next<'a> {
+        if self.overwrites { Next::Overwrite(backup, self.target) } else { Next::Restore(backup, self.target) }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -175,13 +184,13 @@ fn read_line(report: &mut NodeReport, line: &str) -> Result<(), ReadError> {
         ["job", "running", _] => report.job = Some(JobState::Running),
         ["job", "done", message] => report.job = Some(JobState::Done(message.to_owned())),
         ["job", "failed", message] => report.job = Some(JobState::Failed(message.to_owned())),
-        ["restore", phase, target, job] => {
+        ["restore", phase, target, job, ref mode @ ..] if matches!(mode, [] | ["overwrite"]) => {
             let phase = match phase {
                 "staging" => RestorePhase::Staging,
                 "staged" => RestorePhase::Staged,
-                "clearing" | "filling" => RestorePhase::Swapping,
+                "clearing" | "erasing" | "filling" => RestorePhase::Swapping,
                 "swapped" => RestorePhase::Swapped,
-                "unfilling" | "unclearing" => RestorePhase::SwappingBack,
+                "unfilling" | "unerasing" | "unclearing" => RestorePhase::SwappingBack,
                 "returned" => RestorePhase::Returned,
                 _ => return Err(garbled()),
             };
@@ -189,7 +198,7 @@ fn read_line(report: &mut NodeReport, line: &str) -> Result<(), ReadError> {
                 "latest" => RestoreTarget::Latest,
                 time => RestoreTarget::Time(time.parse().map_err(|_| garbled())?),
             };
-            report.restore = Some(RestoreState { phase, target, job: job.to_owned() });
+            report.restore = Some(RestoreState { phase, target, job: job.to_owned(), overwrites: !mode.is_empty() });
         }
         ["leftovers"] => report.has_leftovers = true,
         ["identifier", identifier] => report.identifier = Some(identifier.to_owned()),

@@ -8,8 +8,8 @@ use super::state::BackupState;
 use super::{program, restore};
 use crate::desired::Spec;
 use crate::model::{
-    BackupRequest, BackupTask, Blocked, Cause, Condition, Next, NodeName, NodeQuery, Observed, Place, Sentence, Step,
-    Subject, SubjectKind, SubjectState, Verb,
+    BackupRequest, BackupTask, Blocked, Cause, Command, Condition, Next, NodeName, NodeQuery, Observed, Place,
+    Sentence, Step, Subject, SubjectKind, SubjectState, Verb,
 };
 use crate::observed::PlanContext;
 use crate::plan::planner::Assessment;
@@ -18,6 +18,7 @@ use crate::plan::requests::request::RequestPlanner;
 
 /// The query itself waits for a running job.
 const POLL: Duration = Duration::ZERO;
+const EXCHANGE_POLL: Duration = Duration::from_secs(1);
 
 pub(crate) fn goal(request: &BackupRequest) -> Condition {
     Subject::new(SubjectKind::Backup, &request.backup).is(SubjectState::Finished)
@@ -42,7 +43,7 @@ pub(crate) fn is_self_contained(cx: &PlanContext<'_>, request: &BackupRequest) -
         | BackupTask::Beside { .. }
         | BackupTask::PutBack { .. }
         | BackupTask::Clean => true,
-        BackupTask::Stage(_) => may_be_mounted,
+        BackupTask::Stage(_) | BackupTask::StageOverwrite(_) => may_be_mounted,
         BackupTask::Swap | BackupTask::Cancel => {
             let only_holds = || restore::hold(cx, &job).is_some_and(|hold| hold.is_self_contained());
             state.is_removing() || (only_holds() && may_be_mounted)
@@ -73,7 +74,8 @@ pub(crate) fn assess(cx: &PlanContext<'_>, request: &BackupRequest, found: &mut 
             requested.on_volume(&words, &what, found);
         }
         BackupTask::Clean => requested.clean(found),
-        BackupTask::Stage(to) => restore::stage(&requested, *to, found),
+        BackupTask::Stage(to) => restore::stage(&requested, *to, &[], found),
+        BackupTask::StageOverwrite(to) => restore::stage(&requested, *to, &["overwrite"], found),
         BackupTask::Swap | BackupTask::Cancel if requested.state.is_removing() => {
             restore::await_removal(&requested, found);
         }
@@ -131,9 +133,25 @@ impl Requested<'_> {
         }
     }
 
+    /// The next step of an exchange that takes too long for a command. The id of the request is for its last job.
+    pub(super) fn exchange_job(&self, node: &NodeName, command: &str, run: impl FnOnce(Command) -> Step) -> Step {
+        let Self { cx, job, .. } = self;
+        let id = format!("{}-swap", self.request.id);
+        let wait = || Step::wait(&job.subject(), Verb::Answer, format!("{node} to report the restore"), EXCHANGE_POLL);
+        match cx.query(node, &program::query(job.name, Some(&id))).known() {
+            Some(report) if report.job.is_none() => run(program::run(job.name, &["start", &id, command])),
+            Some(report) => self.step_of(&id, (node, report), &[], "").unwrap_or_else(wait),
+            None => wait(),
+        }
+    }
+
+    fn job_step(&self, on: (&NodeName, &NodeReport), words: &[&str], what: &str) -> Option<Step> {
+        self.step_of(&self.request.id, on, words, what)
+    }
+
     /// The step that starts the job on a node, waits for it or reports its failure. `None` once it is done.
-    fn job_step(&self, (node, report): (&NodeName, &NodeReport), words: &[&str], what: &str) -> Option<Step> {
-        let Self { job, request, .. } = self;
+    fn step_of(&self, id: &str, (node, report): (&NodeName, &NodeReport), words: &[&str], what: &str) -> Option<Step> {
+        let job = &self.job;
         let subject = Subject::on(SubjectKind::Backup, job.name, node);
         Some(match &report.job {
             Some(JobState::Done(_)) => return None,
@@ -143,14 +161,13 @@ impl Requested<'_> {
             }
             Some(JobState::Running) => {
                 let (step, percent) = report.busy.clone().unwrap_or_else(|| ("starting".to_owned(), None));
-                let query =
-                    NodeQuery { node: node.clone(), command: program::query(job.name, Some(&request.id)).command };
+                let query = NodeQuery { node: node.clone(), command: program::query(job.name, Some(id)).command };
                 let wait = Step::wait(&subject, Verb::End, format!("{node}, which is {step}"), POLL).polling(query);
                 percent.into_iter().fold(wait, |wait, done| wait.remaining(100_u64.saturating_sub(done), "percent"))
             }
             // After a reboot of its node, the job is started again.
             None if report.is_configured => {
-                let command = program::run(job.name, &[&["start", &request.id], words].concat());
+                let command = program::run(job.name, &[&["start", id], words].concat());
                 let summary = Sentence::new(format!("begin to {what}")).on(node);
                 Step::run(&subject, Verb::Begin, summary, Place::On(node.clone()), command)
             }
@@ -194,7 +211,10 @@ impl RequestPlanner for UseBackup<'_> {
     }
 
     fn needs(&self, cx: &PlanContext<'_>, own: &[&Step]) -> Vec<Need> {
-        let is_restore = matches!(self.0.task, BackupTask::Stage(_) | BackupTask::Swap | BackupTask::Cancel);
+        let is_restore = matches!(
+            self.0.task,
+            BackupTask::Stage(_) | BackupTask::StageOverwrite(_) | BackupTask::Swap | BackupTask::Cancel
+        );
         if is_restore && !own.is_empty() { needs::pacemaker(cx.spec) } else { Vec::new() }
     }
 

@@ -3,6 +3,8 @@
 //!
 //! The second request never restores. So it cannot mistake its own end, when nothing is left on the volume, for a
 //! restore that has not begun.
+//!
+//! With `--overwrite`, the first request only checks the backup and saves the current files. The swap then restores.
 
 use super::lookups::Job;
 use super::report::{NodeReport, RestorePhase, RestoreState};
@@ -17,7 +19,8 @@ use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner::Assessment;
 use crate::tools::node;
 
-pub(super) fn stage(requested: &Requested<'_>, to: RestoreTarget, found: &mut Assessment) {
+/// `mode` has the further arguments of the job.
+pub(super) fn stage(requested: &Requested<'_>, to: RestoreTarget, mode: &[&str], found: &mut Assessment) {
     let Requested { cx, request, job, .. } = requested;
     if let Some(other) = job.enclosed_backup() {
         let because =
@@ -39,12 +42,13 @@ pub(super) fn stage(requested: &Requested<'_>, to: RestoreTarget, found: &mut As
         }
         None
         | Some(RestoreState { phase: RestorePhase::Staging | RestorePhase::Staged | RestorePhase::Returned, .. }) => {
-            requested.run_to_end(on, &["stage", &to.to_string()], "restore next to the current data", found);
+            let what = if mode.is_empty() { "restore next to the current data" } else { "save the current files" };
+            requested.run_to_end(on, &[&["stage", &to.to_string()], mode].concat(), what, found);
         }
-        Some(RestoreState { phase, target, .. }) => {
+        Some(begun @ RestoreState { phase, target, .. }) => {
             let mut hint = format!("run {}", cx.suggest(Next::CancelRestore(job.name)));
             if *phase != RestorePhase::SwappingBack {
-                hint = format!("{hint}, or finish it with {}", cx.suggest(Next::Restore(job.name, *target)));
+                hint = format!("{hint}, or finish it with {}", cx.suggest(begun.continuation(job.name)));
             }
             let because = format!("a restore to {target} is not finished");
             found.add_step(requested.blocked(Blocked::new(Cause::Refused, because, hint)));
@@ -53,11 +57,11 @@ pub(super) fn stage(requested: &Requested<'_>, to: RestoreTarget, found: &mut As
 }
 
 pub(super) fn swap(requested: &Requested<'_>, found: &mut Assessment) {
-    let Some(on @ (node, report)) = mounted(requested, found) else { return };
+    let Some(on @ (_, report)) = mounted(requested, found) else { return };
     match report.restore.as_ref().map(|restore| restore.phase) {
         Some(RestorePhase::Staged | RestorePhase::Swapping) => {
             let impact = format!("{} goes back to the restored state", requested.job.source());
-            exchange(requested, node, ("swap", "put the restored data in place"), impact, found);
+            exchange(requested, on, ("swap", "put the restored data in place"), impact, found);
         }
         Some(RestorePhase::Swapped) | None => resume(requested, on, "remove the old data", found),
         Some(RestorePhase::Staging | RestorePhase::SwappingBack | RestorePhase::Returned) => {
@@ -83,7 +87,7 @@ pub(super) fn cancel(requested: &Requested<'_>, found: &mut Assessment) {
     match report.restore.as_ref().map(|restore| restore.phase) {
         Some(RestorePhase::Swapping | RestorePhase::Swapped | RestorePhase::SwappingBack) => {
             let impact = "changes to the restored data are lost".to_owned();
-            exchange(requested, node, ("swap-back", "put the old data back"), impact, found);
+            exchange(requested, on, ("swap-back", "put the old data back"), impact, found);
         }
         Some(RestorePhase::Staging | RestorePhase::Staged | RestorePhase::Returned) | None => {
             resume(requested, on, "remove the restored data", found);
@@ -140,7 +144,7 @@ fn is_only_restore(requested: &Requested<'_>, node: &NodeName, found: &mut Asses
     let obstacle =
         job.neighbours().find_map(|other| match cx.query(node, &program::query(other.name, Some(&request.id))) {
             Observed::Known(report) => {
-                let finish = cx.suggest(Next::Restore(other.name, report.restore.as_ref()?.target));
+                let finish = cx.suggest(report.restore.as_ref()?.continuation(other.name));
                 let because = format!("a restore of {} is not finished", other.source());
                 let hint = format!("run {finish}, or {}", cx.suggest(Next::CancelRestore(other.name)));
                 Some(Blocked::new(Cause::Refused, because, hint))
@@ -170,10 +174,10 @@ fn other_user(requested: &Requested<'_>) -> Option<Step> {
     Some(requested.blocked(Blocked::new(Cause::Refused, because, hint)))
 }
 
-/// Stops the programs of the service, and then renames the data with `command`.
+/// Stops the programs of the service, and then exchanges the data with `command`.
 fn exchange(
     requested: &Requested<'_>,
-    node: &NodeName,
+    (node, report): (&NodeName, &NodeReport),
     (command, summary): (&str, &str),
     impact: String,
     found: &mut Assessment,
@@ -184,9 +188,15 @@ fn exchange(
         && hold(requested.cx, &requested.job).is_none_or(|hold| hold.stop_programs(found))
     {
         let (job, summary) = (&requested.job, Sentence::new(summary).on(node));
-        let command = program::run(job.name, &[command]);
-        let step = Step::run(&job.subject(), Verb::Replace, summary, Place::On(node.clone()), command);
-        found.add_step(step.at_risk(Risk::Destructive, impact));
+        let run = |command| {
+            Step::run(&job.subject(), Verb::Replace, summary, Place::On(node.clone()), command)
+                .at_risk(Risk::Destructive, impact)
+        };
+        found.add_step(if report.restore.as_ref().is_some_and(|it| it.overwrites) {
+            requested.exchange_job(node, command, run)
+        } else {
+            run(program::run(job.name, &[command]))
+        });
     }
 }
 

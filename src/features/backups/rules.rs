@@ -116,12 +116,7 @@ fn check_files(job: &Job<'_>, path: &SpecPath, findings: &mut Findings) {
     } else if job.stops() && job.first_program().is_none() {
         let message = format!("no service has a program behind its mount of volume {}", job.mount.volume);
         findings.error(path.at("stop"), "backup-source", message, "remove `stop`");
-    } else if job.should_stop() && !job.stops() {
-        let message = format!(
-            "backup {} cannot stop all programs that write to volume {}, so a restore can be corrupt",
-            job.name, job.mount.volume
-        );
-        let hint = "give the program its own volume, write a dump with `before`, or accept that with `stop: false`";
+    } else if let Some((message, hint)) = inconsistency(job) {
         findings.error_if_new(path.clone(), "backup-source", message, hint);
     }
     for (service, ..) in job.left_out().filter(|_| !job.spec.exceptions.contains_key(&Exception::NoBackup)) {
@@ -133,6 +128,16 @@ fn check_files(job: &Job<'_>, path: &SpecPath, findings: &mut Findings) {
         }
     }
     check_bucket_for_restic(job.desired, path, findings);
+}
+
+/// The message and the hint for a backup whose files may not restore.
+pub(super) fn inconsistency(job: &Job<'_>) -> Option<(String, &'static str)> {
+    let message = format!(
+        "backup {} cannot stop all programs that write to volume {}, so a restore can be corrupt",
+        job.name, job.mount.volume
+    );
+    let hint = "give the program its own volume, write a dump with `before`, or accept that with `stop: false`";
+    job.is_inconsistent().then_some((message, hint))
 }
 
 pub(crate) fn check_bucket_for_restic(backup: &Backup, path: &SpecPath, findings: &mut Findings) {

@@ -195,9 +195,6 @@ fn unfinished(cx: &PlanContext<'_>, job: &Job<'_>, restore: &RestoreState) -> St
     let cancel = cx.suggest(Next::CancelRestore(job.name));
     match restore.phase {
         RestorePhase::SwappingBack | RestorePhase::Returned => format!("a restore is partly cancelled: run {cancel}"),
-        _ => format!(
-            "a restore is not finished: run {}, or {cancel}",
-            cx.suggest(Next::Restore(job.name, restore.target))
-        ),
+        _ => format!("a restore is not finished: run {}, or {cancel}", cx.suggest(restore.continuation(job.name))),
     }
 }

@@ -41,6 +41,7 @@ mod resync;
 mod security;
 mod service_link;
 mod shapes;
+mod snapshot_backups;
 mod supervisor;
 mod update;
 mod upgrade;

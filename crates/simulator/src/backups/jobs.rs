@@ -5,6 +5,7 @@ use jiff::Timestamp;
 use super::installation::Installation;
 use super::retention::fates;
 use super::state::{RemoteRepository, StagedRestore};
+use crate::image;
 use crate::postgresql::data_directory;
 use crate::postgresql::state::DataDirectory;
 use crate::world::hash::digest;
@@ -46,7 +47,10 @@ impl Installation<'_> {
                 Ok("-".to_owned())
             }
             ["put-back", _, path, note, kind] => self.put_back(path, note, kind == "share"),
-            ["stage", target] => self.stage(target, id),
+            ["stage", target] => self.stage(target, id, false),
+            ["stage", target, "overwrite"] => self.stage(target, id, true),
+            ["swap"] => self.swap("staged", "swapped").map(|_| "-".to_owned()),
+            ["swap-back"] => self.swap("swapped", "returned").map(|_| "-".to_owned()),
             ["finish"] => self.finish(),
             _ => Err(format!("{words:?} is not a task")),
         };
@@ -90,13 +94,16 @@ impl Installation<'_> {
         self.archive();
         let (now, source) = (self.now(), self.source());
         let (keep, keeps_all) = (self.keep(), self.recorded("surplus").is_some());
-        let (is_forced, stops) = (is_forced || self.setting("kind") != "database", !self.setting("stop").is_empty());
+        let is_forced = is_forced || self.setting("kind") != "database";
+        let has_snapshots =
+            image::open(self.world, self.at, self.setting("volume")).is_ok_and(|it| it.snapshot_counts.is_some());
+        let is_consistent = has_snapshots || ["stop", "fallback_stop"].iter().any(|it| !self.setting(it).is_empty());
         let repository = self.repository_mut()?;
         // A real backup takes more than a second.
         let now = repository.backups.last().map_or(now, |(last, _)| now.max(last + 1));
         let is_full = is_forced || !repository.backups.iter().any(|(at, is_full)| *is_full && now - at < FULL_AFTER);
         repository.backups.push((now, is_full));
-        repository.stopped.extend(stops.then_some(now));
+        repository.stopped.extend(is_consistent.then_some(now));
         let mut fates = fates(&repository.backups, keep, now).into_iter();
         repository.backups.retain(|_| keeps_all || fates.next() != Some("expired"));
         (repository.source, repository.is_damaged) = (source, repository.is_damaged && !is_full);
@@ -146,7 +153,7 @@ impl Installation<'_> {
         id.ok_or_else(|| format!("volume {} is not mounted on this node", self.setting("volume")))
     }
 
-    fn stage(&mut self, target: &str, id: &str) -> JobResult {
+    fn stage(&mut self, target: &str, id: &str, overwrites: bool) -> JobResult {
         let (volume, (_, aside)) = (self.volume_id()?, self.restored(target)?);
         let upgraded = self.database().filter(|database| !database.predecessors.is_empty());
         if upgraded.zip(aside.as_ref()).is_some_and(|(current, restored)| current.version != restored.version) {
@@ -156,7 +163,13 @@ impl Installation<'_> {
                     .to_owned(),
             );
         }
-        let staged = StagedRestore { phase: "staged".to_owned(), target: target.to_owned(), job: id.to_owned(), aside };
+        let staged = StagedRestore {
+            phase: "staged".to_owned(),
+            target: target.to_owned(),
+            job: id.to_owned(),
+            overwrites,
+            aside,
+        };
         let staging = self.staging(&volume);
         self.world.backups.restores.insert(staging, staged);
         Ok("-".to_owned())

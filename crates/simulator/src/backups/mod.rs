@@ -175,7 +175,8 @@ impl Installation<'_> {
             let predecessors = self.source().and(self.database()).into_iter().flat_map(|it| &it.predecessors);
             lines.extend(predecessors.map(|identifier| format!("predecessor\t{identifier}")));
             if let Some(restore) = self.world.backups.restores.get(&self.staging(&volume.id)) {
-                lines.push(format!("restore\t{}\t{}\t{}", restore.phase, restore.target, restore.job));
+                let mode = if restore.overwrites { "\toverwrite" } else { "" };
+                lines.push(format!("restore\t{}\t{}\t{}{mode}", restore.phase, restore.target, restore.job));
                 lines.extend(id.map(|_| "leftovers".to_owned()));
             }
             lines.extend(id.and(self.database()).map(|database| format!("identifier\t{}", database.identifier)));

@@ -43,7 +43,7 @@ pub struct RemoteRepository {
     /// The times of the backups that have passed a verification.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub verified: BTreeSet<u64>,
-    /// The times of the backups with `stop`. A simulated job takes no time, so no service notices it.
+    /// The times of the backups with `stop`, or from a snapshot. A simulated job takes no time, so no service notices it.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub stopped: BTreeSet<u64>,
     /// The files of the volume, each with the time at which it was deleted. Only tests add them.
@@ -57,6 +57,9 @@ pub struct StagedRestore {
     pub phase: String,
     pub target: String,
     pub job: String,
+    /// Whether it deletes the current files first.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub overwrites: bool,
     /// The database that is not in use: the restored one before the swap, and the old one after it.
     pub aside: Option<DataDirectory>,
 }

@@ -13,7 +13,8 @@ from typing import Any
 
 from ...files import read_pairs, read_text
 from ..catalog import Catalog, Listing, Target, UnusableError, refresh_catalog, run_limited
-from ..phases import need_whole
+from ..image import Image
+from ..phases import need_whole, remove_unused
 from ..restic import Restic, tags_of
 from ..retention import Entry
 from ..settings import Backup, all_backups
@@ -22,6 +23,7 @@ from ..system import EXPECTED, BackupError, now
 from . import quiesce
 from .attributes import copy_access, last_exchange, mark_exchange
 from .extract import Extraction, snapshots_folder, sync_tree
+from .overwrite import Overwrite
 from .put_back import put_back, remove_leftovers
 from .search import search
 from .snapshot import Snapshot
@@ -56,7 +58,8 @@ class Files(Source):
         tags = tags_of(snapshot)
         # All snapshots are made in UTC.
         began = calendar.timegm(time.strptime(snapshot["time"][:19], "%Y-%m-%dT%H:%M:%S"))
-        is_live = self.backup.values["has_database"] and tags.get("service") != "stopped"
+        is_consistent = tags.get("service") == "stopped" or tags.get("read") == "snapshot"
+        is_live = self.backup.values["has_database"] and not is_consistent
         untested, tested = ("live", "restored") if is_live else ("-", "verified")
         check = "failed" if "failed" in tags else tested if "verified" in tags else untested
         ended = int(tags.get("ended", began))
@@ -96,16 +99,16 @@ class Files(Source):
         restic.need_room()
         restic.remove_stale_locks()
         # Another node may be restoring the volume.
-        exchange, tags = last_exchange(self.root), "complete"
+        exchange = last_exchange(self.root)
         need_whole(backup)
         # Release f8dbaf4b recorded no size, and could keep old contents.
-        snapshot = Snapshot(restic, self.volume_id(), *(["--force"] if is_full or (last and last.used == "-") else []))
-        # A file that was replaced just then still exists, and belongs in the backup.
-        for _ in range(2):
-            if snapshot.lacks_replaced_files():
-                snapshot = Snapshot(restic, self.volume_id(), "--parent", snapshot.id)
-        if backup.values["stop"]:
-            snapshot, tags = self.save_last_changes(snapshot), f"{tags},service=stopped"
+        options = ["--force"] if is_full or (last and last.used == "-") else []
+        if (image := Image.of(backup)) and image.has_all_files():
+            snapshot, tags = self.save_frozen(image, *options), "complete,read=snapshot"
+        elif backup.first_program:
+            snapshot, tags = self.save_last_changes(self.save_live(*options)), "complete,service=stopped"
+        else:
+            snapshot, tags = self.save_live(*options), "complete"
         need_whole(backup)
         if last_exchange(self.root) != exchange:
             raise BackupError("a restore has changed the volume during the backup")
@@ -116,15 +119,33 @@ class Files(Source):
         tags += f",ended={now()},used={(room.f_blocks - room.f_bfree) * room.f_frsize}"
         restic.locking("the snapshot cannot be tagged", "tag", "--add", tags, snapshot.id)
 
+    def save_frozen(self, image: Image, *options: str) -> Snapshot:
+        """With `stop: true`, the service is down only while the image gets its snapshot."""
+        stops = bool(self.backup.values["stop"])
+        if stops:
+            quiesce.stop_programs(self.backup)
+        with image.new_snapshot() as frozen:
+            if stops:
+                quiesce.start_programs(self.backup)
+            self.backup.step("backing up a snapshot of the files")
+            return Snapshot(self.restic, self.volume_id(), *options, frozen=frozen)
+
+    def save_live(self, *options: str) -> Snapshot:
+        snapshot = Snapshot(self.restic, self.volume_id(), *options)
+        # A file that was replaced just then still exists, and belongs in the backup.
+        for _ in range(2):
+            if snapshot.lacks_replaced_files():
+                others = (it for it in options if it != "--force")
+                snapshot = Snapshot(self.restic, self.volume_id(), *others, "--parent", snapshot.id)
+        return snapshot
+
     def save_last_changes(self, draft: Snapshot) -> Snapshot:
         """The service is down only for the files that have changed since the first pass."""
         quiesce.stop_programs(self.backup)
         self.backup.step("backing up the last changes")
         with quiesce.released_if_stalled(self.backup):
             snapshot = Snapshot(self.restic, self.volume_id(), "--parent", draft.id)
-        if not quiesce.are_programs_held(self.backup):
-            raise BackupError("the service has started during the backup")
-        quiesce.release_hold(self.backup)
+        quiesce.start_programs(self.backup)
         self.restic.locking("the first pass cannot be removed", "forget", draft.id)
         return snapshot
 
@@ -162,12 +183,24 @@ class Files(Source):
 
     def remove_leftovers(self) -> None:
         remove_leftovers(self.backup)
+        if Image.of(self.backup):
+            remove_unused(self.backup)
 
-    def stage(self, folder: Path, target: Target) -> None:
+    def need_no_repository(self) -> None:
         # A backup keeps running if its lines are deleted, so the planner does not know all repositories.
         for values in (it.values for it in all_backups() if it.values["type"] == "directory"):
             if (place := values["base"] + values["below"]).startswith(f"{self.root}/"):
                 raise BackupError(f"the restore would delete the repository {place}; restore with `--beside`")
+
+    def stage_overwrite(self, target: Target) -> None:
+        self.need_no_repository()
+        Overwrite(self).prepare(target)
+
+    def overwrite(self, *, goes_back: bool) -> None:
+        Overwrite(self).back() if goes_back else Overwrite(self).forward()
+
+    def stage(self, folder: Path, target: Target) -> None:
+        self.need_no_repository()
         Extraction(self.restic, folder, target).run()
         Tree(self.backup).add_folders(folder / "data")
         self.backup.step("syncing the files")

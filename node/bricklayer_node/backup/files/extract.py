@@ -7,7 +7,9 @@ import os
 import re
 import subprocess
 import time
+from collections.abc import Iterator
 from pathlib import Path
+from typing import Any, NamedTuple
 
 from ... import units
 from ...commands import CommandError, Stage, run, run_pipeline, try_run
@@ -21,6 +23,13 @@ from .attributes import attributes_of, clear_attributes
 # Only the holes of files with at least this many bytes count for the space that a restore needs.
 LARGE = 16 << 20
 MOST_THIN_FILES = 1000
+
+
+class Size(NamedTuple):
+    bytes: int
+    files: int
+    # The large files had more holes than the volume had room for.
+    is_thin: bool
 
 
 def snapshots_folder(backup: Backup) -> Path:
@@ -69,44 +78,50 @@ class Extraction:
         self.entry = target.candidates[0]
         self.label, self.tree = self.entry.label, folder / "tree"
 
-    def run(self, path: str = "") -> None:
+    def run(self, path: str = "", *, needs_spare_room: bool = True) -> None:
         """With a path, it restores only the files below that."""
         self.backup.step(f"restoring backup {self.label}")
         make_tree(self.folder)
-        has_succeeded, text = self.restic.output("snapshots", "--no-lock", "--json", self.label)
-        if not has_succeeded or not (found := json.loads(last_line(text))):
-            raise UnusableError(f"backup {self.label} cannot be read: {last_line(text)}", self.entry)
-        saved = found[0]["paths"][0]
-        # The volume may have had another path when it was saved.
+        saved = self.saved_root()
         only = path if path.startswith(f"{saved}/") else f"{saved}/{path.removeprefix(f'{self.backup.root}/')}"
         only = re.sub("/+", "/", only).removesuffix("/")
-        small, large = self.sizes(only)
-        is_thin = self.entry.used != "-" and large > int(self.entry.used)
-        size = small + (int(self.entry.used) if is_thin else large)
-        self.restic.need_restore_room(self.folder, size, is_test=self.is_test)
+        size = self.measure(only)
+        if needs_spare_room:
+            self.restic.need_restore_room(self.folder, size.bytes, is_test=self.is_test)
         if "--sparse" in self.restic.output("restore", "--help")[1]:
             self.restore(only, "--sparse")
-        elif is_thin:
+        elif size.is_thin:
             self.restore_thin_files(only)
         else:
             self.restore(only)
             self.dig_holes()
         Path(f"{self.tree}{saved}").rename(self.folder / "data")
 
-    def sizes(self, only: str) -> tuple[int, int]:
-        """The bytes in small and in large files."""
-        sizes, is_found = [0, 0], False
+    def saved_root(self) -> str:
+        """The volume may have had another path when it was saved."""
+        has_succeeded, text = self.restic.output("snapshots", "--no-lock", "--json", self.label)
+        if not has_succeeded or not (found := json.loads(last_line(text))):
+            raise UnusableError(f"backup {self.label} cannot be read: {last_line(text)}", self.entry)
+        return str(found[0]["paths"][0])
+
+    def nodes(self, only: str) -> Iterator[Any]:
         command = ["ls", "--no-lock", "--json", "--recursive", self.label, only]
         with self.backup.log.open("wb") as log, self.restic.start(*command, stdout=subprocess.PIPE, stderr=log) as ls:
-            for line in (it for it in ls.stdout or () if b'"struct_type":"node"' in it):
-                size, is_found = json.loads(line).get("size") or 0, True
-                sizes[size >= LARGE] += size
+            yield from (json.loads(it) for it in ls.stdout or () if b'"struct_type":"node"' in it)
         if ls.returncode:
             reason = last_line(read_text(self.backup.log))
             raise UnusableError(f"backup {self.label} cannot be read: {reason}", self.entry)
-        if not is_found:
+
+    def measure(self, only: str) -> Size:
+        sizes, files = [0, 0], 0
+        for size in (it.get("size") or 0 for it in self.nodes(only)):
+            sizes[size >= LARGE] += size
+            files += 1
+        if not files:
             raise BackupError(f"backup {self.label} does not contain {only}")
-        return sizes[0], sizes[1]
+        small, large = sizes
+        is_thin = self.entry.used != "-" and large > int(self.entry.used)
+        return Size(small + (int(self.entry.used) if is_thin else large), files, is_thin)
 
     def restore(self, only: str, *options: str) -> None:
         """A lock would only keep others from removing the backup, and a stale one would block this."""

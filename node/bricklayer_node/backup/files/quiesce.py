@@ -52,7 +52,7 @@ def release_hold(backup: Backup) -> None:
 
 def first_program(backup: Backup) -> ElementTree.Element:
     """The first resource behind the mount, which stops last. It has no attributes if its state is unknown."""
-    resource = cluster.resource(backup.values["stop"]) if (cluster := observe_cluster()) else None
+    resource = cluster.resource(backup.first_program) if (cluster := observe_cluster()) else None
     return ElementTree.Element("resource") if resource is None else resource
 
 
@@ -65,7 +65,7 @@ def await_application(backup: Backup) -> None:
     """A stop must not interrupt the installation or the migration with which a Compose application starts."""
     services = cluster.services.items() if (cluster := observe_cluster()) else []
     deadline = time.monotonic() + STOP_SECONDS
-    for service in (name for name, members in services if any(it.get("id") == backup.values["stop"] for it in members)):
+    for service in (name for name, members in services if any(it.get("id") == backup.first_program for it in members)):
         while request("check", service)[0] == TRY_LATER:
             backup.step("waiting for the application to start")
             if time.monotonic() > deadline:
@@ -76,7 +76,7 @@ def await_application(backup: Backup) -> None:
 def stop_programs(backup: Backup) -> None:
     await_application(backup)
     backup.step("stopping the service")
-    name, program = backup.values["stop"], first_program(backup)
+    name, program = backup.first_program, first_program(backup)
     if succeeds("cibadmin", "--query", "--xpath", f"//group[primitive/@id='{name}']//nvpair[@name='bricklayer-hold']"):
         raise BackupError("the service is stopped for a change that is not finished")
     if not has(program, "managed"):
@@ -91,6 +91,13 @@ def stop_programs(backup: Backup) -> None:
         if time.monotonic() > deadline:
             raise BackupError("the service does not stop; run `crm_mon -1rf` on this node to see what still runs")
         time.sleep(0.5)
+
+
+def start_programs(backup: Backup) -> None:
+    """Fails unless they have stayed stopped."""
+    if not are_programs_held(backup):
+        raise BackupError("the service has started during the backup")
+    release_hold(backup)
 
 
 @contextmanager

@@ -1,7 +1,10 @@
-"""Makes a snapshot of the files, while programs change them."""
+"""Makes a snapshot of restic: from the files while programs change them, or from a snapshot of their image."""
+
+from __future__ import annotations
 
 import os
 import re
+import subprocess
 import time
 from pathlib import Path
 
@@ -17,27 +20,40 @@ VANISHED = re.compile(
     r"| changed type, refusing"
 )
 INCOMPLETE = 3
+# Runs a command that sees a folder in place of another one. It still gets the unmounts of the node.
+IN_PLACE_OF = [
+    *("unshare", "--mount", "--propagation", "slave", "sh", "-ec"),
+    'mount --no-mtab --bind -- "$0" "$1"; cd -- "$1"; shift; exec "$@"',
+]
+# Each snapshot of an image has another device number, so restic would store all folders again. Version 0.17 has this.
+NO_DEVICES = "device-id-for-hardlinks"
 
 
 class Snapshot:
-    def __init__(self, restic: Restic, volume_id: str, *options: str) -> None:
+    def __init__(self, restic: Restic, volume_id: str, *options: str, frozen: Path | None = None) -> None:
+        """restic reads the folder `frozen` under the path of the volume, so that it finds the unchanged files."""
         backup = restic.backup
         # If the path of the mount is a symbolic link, restic would save only that link.
         self.root = backup.root.resolve()
         command = ["backup", "--host", backup.name, "--tag", f"volume={volume_id}", *options]
         command += [word for name in (f"{STAGING}*", *INTERNAL) for word in ("--exclude", f"{self.root}/{name}")]
         command += [f"--exclude={as_pattern(str(self.root / it))}" for it in sorted(database_paths(backup))]
+        stage = restic.stage(*command, self.root)
+        words, environment = [*stage.command], dict(stage.environment or {})
+        if frozen:
+            words = [*IN_PLACE_OF, frozen, self.root, *words]
+            environment |= {"RESTIC_FEATURES": NO_DEVICES} if NO_DEVICES in restic.output("features")[1] else {}
         # The JSON of restic 0.14 lacks the reasons of errors.
         with opened(self.root) as root, backup.log.open("wb") as log, (backup.run / "errors").open("wb") as errors:
             backup.need_mount()
-            child = restic.start(*command, self.root, stdout=log, stderr=errors, cwd=f"/proc/self/fd/{root}")
+            child = subprocess.Popen(words, env=environment, stdout=log, stderr=errors, cwd=f"/proc/self/fd/{root}")
         status = child.wait()
         # Otherwise, restic may have saved the empty mount point.
         backup.need_mount()
         lines = lines_of(read_text(backup.run / "errors"))
         self.errors = [line for line in lines if line.startswith("error: ")]
-        failures = [it for it in lines if it.startswith(("error: ", "Fatal: ")) and not VANISHED.search(it)]
-        if status and (status != INCOMPLETE or failures):
+        failures = [it for it in lines if it.startswith(("error: ", "Fatal: ")) and (frozen or not VANISHED.search(it))]
+        if status and (status != INCOMPLETE or failures or frozen):
             reason = failures[0].partition(": ")[2] if failures else "".join(lines[:1])
             raise BackupError(f"restic has failed: {reason}")
         self.id = saved_snapshot(backup.log)

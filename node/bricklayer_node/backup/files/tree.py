@@ -54,6 +54,13 @@ class Tree:
                 draft.rename(copy / folder)
                 sync((copy / folder).parent)
 
+    def erase(self) -> None:
+        for folder in self.folders:
+            for path in (folder / name for name in os.listdir(self.root / folder)):
+                if path not in self.folders and not self.is_left_out(path):
+                    remove(self.root / path)
+            sync(self.root / folder)
+
     def move(self, source: Path, target: Path) -> None:
         """It can be repeated after an interruption."""
         for folder in self.folders:

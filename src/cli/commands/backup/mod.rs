@@ -21,6 +21,7 @@ use crate::cli::cluster::specs::single_spec;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat};
 use crate::features::backups::state::BackupState;
 use crate::features::backups::{Job, program};
+use crate::features::snapshots::request::lacks_snapshots;
 use crate::model::{BackupList, BackupName, BackupTask, RepositoryContents};
 use crate::run::cluster::Cluster;
 use crate::view::json::Document;
@@ -169,12 +170,19 @@ async fn run_for_group(
 async fn verify(command: &mut BackupCommand<'_>) -> Result<Ending, CliError> {
     let ending = command.request(BackupTask::Verify).await?;
     let job = command.job();
-    let is_live = command.cluster.query(|cx| BackupState::observed(cx, &job, None).is_live());
-    if ending.exit != Exit::Success || !(job.copies_live_database() || is_live.await) {
+    if ending.exit != Exit::Success {
         return Ok(ending);
     }
+    let is_live = command.cluster.query(|cx| BackupState::observed(cx, &job, None).is_live()).await;
+    if !is_live && !job.copies_live_database() {
+        return Ok(ending);
+    }
+    let has_snapshots =
+        job.mount.has_snapshots() && !command.cluster.query(|cx| lacks_snapshots(cx, job.mount_name)).await;
+    let job_stops = job.stops() || (!has_snapshots && job.stops_without_snapshot());
     let message = format!("{}; but it is not verified, because it has the files of a running database", ending.message);
-    let (exit, hint) = match (job.stops(), &job.desired.before) {
+    let (exit, hint) = match (job_stops, &job.desired.before) {
+        _ if has_snapshots => (Exit::Error, "make a new backup, which reads a snapshot"),
         (true, _) => (Exit::Error, "make a new backup, which stops the service"),
         (false, Some(_)) => (Exit::Success, "after a restore, load the dump that `before` has written"),
         (false, None) => (Exit::Error, job.advice_for_database()),

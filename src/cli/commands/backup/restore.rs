@@ -28,6 +28,9 @@ use crate::view::{Paint, WrappedText};
 /// Otherwise, the data is first restored next to the current data, while the service keeps running. Then the service stops for a
 /// moment, and starts on the restored data. The old data is removed only after that.
 ///
+/// If both versions of the files do not fit, `--overwrite` saves the current files to the repository and deletes them,
+/// with all snapshots of their storage. The service is then stopped until the restore has ended.
+///
 /// After an interruption, run it again with the exact time that it has printed, or `--cancel` it.
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("what").required(true).multiple(true).args(["to", "only", "cancel"]))]
@@ -50,6 +53,9 @@ pub(super) struct RestoreArgs {
     /// Restore only this folder or file: `office/Projects`, `'\\server\office\Projects'`, or its path on the nodes
     #[arg(long, value_name = "PATH")]
     pub(super) only: Option<String>,
+    /// Delete the current files and their snapshots first, if the storage has no room for both versions
+    #[arg(long, conflicts_with_all = ["beside", "only", "cancel"])]
+    overwrite: bool,
     /// Undo a restore that is not finished
     #[arg(long, conflicts_with_all = ["to", "only"])]
     cancel: bool,
@@ -76,10 +82,14 @@ pub(super) async fn run(
 async fn restore_all(args: &RestoreArgs, command: &mut BackupCommand<'_>) -> Result<Ending, CliError> {
     // Like `plan`, a dry run also shows the steps that need `--allow`.
     let is_allowed = command.options.dry_run || args.allow.contains(&AllowedRisk::Destructive);
+    if args.overwrite && command.job().database.is_some() {
+        let message = format!("`--overwrite` is only for files, and backup {} has a database", command.name);
+        return Ok(Ending::new(Exit::Blocked, message, "enlarge the storage, or restore with `--beside`"));
+    }
     let begun = command.unfinished_restore().await;
     let Some(typed) = &args.to else { return cancel(command, begun.as_ref(), is_allowed).await };
     if let (Some(begun), TypedTime::Ago(_) | TypedTime::Yesterday(..), false) = (&begun, typed, args.beside) {
-        let again = command.cluster.arguments().suggest(Next::Restore(&command.name, begun.target));
+        let again = command.cluster.arguments().suggest(begun.continuation(&command.name));
         let message = format!("a restore to {} has begun, and a relative time now means a later one", begun.target);
         return Ok(Ending::new(Exit::Blocked, message, format!("to continue, run {again}; or name an exact time")));
     }
@@ -92,13 +102,18 @@ async fn restore_all(args: &RestoreArgs, command: &mut BackupCommand<'_>) -> Res
                 if args.beside {
                     return beside(command, to, &backup, None).await;
                 }
-                announce(command, to, &backup);
+                announce(command, to, &backup, args.overwrite);
                 to
             }
             Err(ending) => return Ok(ending),
         },
     };
-    let again = command.cluster.arguments().suggest(Next::Restore(&command.name, to));
+    let (next, stage) = if args.overwrite {
+        (Next::Overwrite(&command.name, to), BackupTask::StageOverwrite(to))
+    } else {
+        (Next::Restore(&command.name, to), BackupTask::Stage(to))
+    };
+    let again = command.cluster.arguments().suggest(next);
     if !is_allowed {
         let message = "nothing was restored, because that needs `--allow destructive`";
         return Ok(Ending::new(Exit::Blocked, message, format!("run {again}")));
@@ -106,7 +121,7 @@ async fn restore_all(args: &RestoreArgs, command: &mut BackupCommand<'_>) -> Res
     if !command.confirm("Replace the current data?")? {
         return Ok(Ending::declined());
     }
-    let staged = command.request(BackupTask::Stage(to)).await?;
+    let staged = command.request(stage).await?;
     if command.options.dry_run {
         return Ok(Ending { then: Some("replace the current data, which needs `--allow destructive`"), ..staged });
     }
@@ -183,14 +198,22 @@ fn state_of(job: &Job<'_>, to: RestoreTarget, backup: &StoredBackup) -> String {
     if job.database.is_some() { describe(to) } else { backup.began.to_string() }
 }
 
-fn announce(command: &mut BackupCommand<'_>, to: RestoreTarget, backup: &StoredBackup) {
+fn announce(command: &mut BackupCommand<'_>, to: RestoreTarget, backup: &StoredBackup, overwrites: bool) {
     let job = command.job();
     let what =
         format!("This restores {} to {}, from backup {}.", job.source(), state_of(&job, to, backup), backup.label);
     let services = job.service.map(|(name, _)| name).into_iter().chain(job.mount_users());
-    let mut pause: Vec<String> = services
-        .map(|name| format!("Service {name} runs until the data is restored and checked, and then restarts."))
-        .collect();
+    let effect = if overwrites {
+        "is stopped until all files are restored"
+    } else {
+        "runs until the data is restored and checked, and then restarts"
+    };
+    let mut pause: Vec<String> = services.map(|name| format!("Service {name} {effect}.")).collect();
+    let loss = if overwrites && job.mount.image.is_some() {
+        "All later changes are lost, and so are all snapshots of the storage."
+    } else {
+        "All later changes are lost."
+    };
     if job.service.is_none() {
         pause.push(format!(
             "Stop {} programs that use the volume first.",
@@ -199,11 +222,7 @@ fn announce(command: &mut BackupCommand<'_>, to: RestoreTarget, backup: &StoredB
     }
     let pause = pause.join(" ");
     let mut page = WrappedText::new(command.ui.message_style());
-    page.paragraph(
-        0,
-        0,
-        &[(Paint::Plain, &what), (Paint::Warn, "All later changes are lost."), (Paint::Plain, &pause)],
-    );
+    page.paragraph(0, 0, &[(Paint::Plain, &what), (Paint::Warn, loss), (Paint::Plain, &pause)]);
     command.ui.message(&page.finish());
 }
 

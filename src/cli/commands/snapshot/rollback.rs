@@ -12,7 +12,8 @@ use crate::cli::cluster::outcome::{print_actions, print_result};
 use crate::cli::cluster::request::run_request;
 use crate::cli::cluster::session::OpenCluster;
 use crate::cli::{CliError, Exit, Interrupt};
-use crate::model::{Next, Report, Request, Snapshot, SnapshotReason, SnapshotTask, Verdict, human_size};
+use crate::model::{Blocked, Next, Report, Request, Snapshot, SnapshotReason, SnapshotTask, Verdict, human_size};
+use crate::plan::holds;
 use crate::run::cluster::Cluster;
 use crate::view::Ui;
 
@@ -45,6 +46,9 @@ pub(super) async fn run(
     cluster: &mut OpenCluster,
 ) -> Result<Exit, CliError> {
     let (options, SnapshotTarget { service, mount }) = (&args.options, target);
+    if let Some(Blocked { because, hint, .. }) = cluster.query(|cx| holds::of_restore(cx, service.as_str())).await {
+        return Err(hint.into_iter().fold(CliError::new(because), CliError::hint));
+    }
     let snapshot = target.chosen(cluster, &target.list(cluster).await?, &args.to)?;
     let version = if args.keep_spec { None } else { EarlierVersion::find(target, &snapshot, file, cluster).await? };
     let mut actions = vec![format!("stop service {service}"), format!("bring its files back to {}", snapshot.taken)];

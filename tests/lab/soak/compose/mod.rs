@@ -221,10 +221,13 @@ fn run_all(release: Release, storage: &str) {
     for node in NODES {
         lab.sh(node, UFW);
     }
-    guide.run("apply").exits(0).prints("stops service shop");
-    // The first backup begins by itself, and stops the shop.
-    guide.run("backup run nightly-shop").exits(0);
+    guide.run("apply").exits(0);
     shop.await_orders();
+    let [active, _] = guide.active_and_standby("shop");
+    let starts = || lab.sh(active, "podman inspect --format '{{.State.StartedAt}}' $(podman ps --quiet) | sort");
+    let before = starts();
+    guide.run("backup run nightly-shop").exits(0);
+    assert_eq!(starts(), before, "the backup has restarted a container");
     shop.check_isolation();
     let mut saved = shop.order_during(|| {
         shop.update();
