@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use super::places::Places;
 use crate::error::{Outcome, Result, fail};
 use crate::layout::FILES_SUBVOLUME as FILES;
+use crate::snapshots::reserve;
 use crate::system::commands::{Run, command};
 use crate::system::files;
 
@@ -28,6 +29,7 @@ pub fn format(places: &Places, size: u64, owner: &fs::Metadata) -> Result<()> {
         fs::set_permissions(&root, owner.permissions()).at(&root)?;
         // The owner of a snapshot could make it writable here.
         fs::set_permissions(&top, Permissions::from_mode(0o700)).at(&top)?;
+        reserve::set_metadata_aside(&top)?;
         files::sync_file_system(&top)
     };
     let outcome = fill();

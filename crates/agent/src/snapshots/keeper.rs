@@ -69,6 +69,7 @@ struct Keeper<'a> {
     most_free: u64,
 }
 
+/// It ends after a failure, and the next monitor starts another one.
 pub fn run(volume: &str) -> Result<()> {
     let places = Places::of_service(volume);
     let mut keeper = Keeper { store: Store::of(&places), last_round: None, last_probe: None, most_free: 0 };
@@ -101,12 +102,13 @@ impl Keeper<'_> {
             (self.last_probe, self.most_free) = (Some(Instant::now()), room.free);
         }
         let note = report::failure_note(self.store.places);
-        match self.round(inputs.counts, is_probe_due) {
+        let outcome = self.round(inputs.counts, is_probe_due);
+        match &outcome {
             Ok(()) => _ = files::remove(note)?,
             Err(error) => fs::write(&note, error.to_string()).at(note)?,
         }
         self.last_round = Some((Instant::now(), inputs));
-        report::publish(&self.store)
+        report::publish(&self.store).and(outcome)
     }
 
     /// Each part runs although an earlier one has failed, which a lack of room may have caused.
@@ -115,7 +117,7 @@ impl Keeper<'_> {
         let is_due = policy::is_due(&store.all()?, counts, Timestamp::now().as_second());
         let reason = is_due.then_some(Reason::Schedule).or(is_probe_due.then_some(Reason::Probe));
         let taken = reason.map_or(Ok(()), |it| store.take(it).map(drop));
-        let prepared = upkeep::prepare_rollback(store, store.room()?);
+        let prepared = upkeep::prepare_rollback(store);
         let reviewed = upkeep::review(store, counts);
         let relieved = if policy::is_scarce(store.room()?) { upkeep::make_room(store) } else { Ok(()) };
         taken.and(reviewed).and(relieved).and(prepared)

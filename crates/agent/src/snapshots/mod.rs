@@ -4,6 +4,7 @@ mod changes;
 pub mod keeper;
 mod policy;
 mod report;
+pub mod reserve;
 mod store;
 mod upkeep;
 

@@ -15,6 +15,8 @@ const WEEK_OFFSET: i64 = 3 * DAY;
 const MOST_REQUESTED: usize = 10;
 /// `status` has a notice below 10 %, which snapshots must not cause.
 const SCARCE_PERCENT: u64 = 12;
+/// On small storage, btrfs can take a tenth for metadata at any time.
+const SCARCE_BYTES: u64 = 512 << 20;
 /// A step belongs to a flood if the largest one is at most so many times as large.
 const FLOOD_RATIO: u64 = 20;
 
@@ -83,7 +85,7 @@ fn bytes<'a>(snapshots: impl IntoIterator<Item = &'a Snapshot>) -> u64 {
 }
 
 pub fn is_scarce(room: Room) -> bool {
-    room.free < room.size / 100 * SCARCE_PERCENT
+    room.free < (room.size / 100 * SCARCE_PERCENT).max(SCARCE_BYTES.min(room.size / 4))
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -118,6 +120,7 @@ mod tests {
     use crate::snapshots::store::{Replaced, SnapshotNote};
 
     const COUNTS: SnapshotCounts = SnapshotCounts { hourly: 24, daily: 7, weekly: 4 };
+    const GB: u64 = 1_000_000_000;
     /// Monday, 7 January 2030.
     const START: i64 = 1_893_974_400;
 
@@ -131,11 +134,11 @@ mod tests {
         }
     }
 
-    /// One snapshot for each hour, of which the next has replaced so many bytes, and then the newest.
+    /// One snapshot for each hour, of which the next has replaced so many GB, and then the newest.
     fn hourly(steps: &[u64]) -> Vec<Snapshot> {
         let of_step = |(hour, bytes): (u32, &u64)| {
             let mut it = snapshot(hour.into(), START + i64::from(hour) * HOUR, Reason::Schedule);
-            it.note.replaced = Some(Replaced { by: it.id + 1, files: 1, bytes: *bytes });
+            it.note.replaced = Some(Replaced { by: it.id + 1, files: 1, bytes: bytes * GB });
             it
         };
         (0..).zip(steps.iter().chain(&[0])).map(of_step).collect()
@@ -160,10 +163,10 @@ mod tests {
     }
 
     /// Removes snapshots as the keeper does, and returns them and those that get a hold. No step has data of another.
-    fn relieve(mut all: Vec<Snapshot>, accepted: u64, mut free: u64) -> (Vec<u64>, Vec<u64>) {
-        let mut removed = Vec::new();
+    fn relieve(mut all: Vec<Snapshot>, accepted: u64, free_gb: u64) -> (Vec<u64>, Vec<u64>) {
+        let (mut removed, mut free) = (Vec::new(), free_gb * GB);
         loop {
-            let id = match relief(&all, accepted, Room { size: 1000, free }) {
+            let id = match relief(&all, accepted, Room { size: 1000 * GB, free }) {
                 Relief::Remove(order) => order[0].id,
                 Relief::Hold(held) => return (removed, ids(&held)),
                 Relief::Nothing => return (removed, Vec::new()),

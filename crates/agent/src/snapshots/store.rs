@@ -7,7 +7,7 @@ use std::thread::sleep;
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::Offset;
-use rustix::fs::OFlags;
+use rustix::fs::{OFlags, XattrFlags, removexattr, setxattr};
 use rustix::io::Errno;
 use serde::{Deserialize, Serialize};
 
@@ -84,6 +84,11 @@ pub struct Room {
     pub free: u64,
 }
 
+/// Unlike a file, an attribute needs no room for data.
+fn note_key(name: &str) -> String {
+    format!("trusted.bricklayer.{name}")
+}
+
 pub struct Store<'a> {
     pub places: &'a Places,
     pub top: PathBuf,
@@ -105,10 +110,6 @@ impl<'a> Store<'a> {
 
     pub fn path(&self, snapshot: &Snapshot) -> PathBuf {
         self.folder().join(&snapshot.name)
-    }
-
-    fn note_path(&self, name: &str) -> PathBuf {
-        self.top.join("notes").join(name)
     }
 
     pub fn room(&self) -> Result<Room> {
@@ -139,15 +140,13 @@ impl<'a> Store<'a> {
 
     /// A failed read is an error, because the note may have a hold.
     pub fn read_note<T: Default + for<'de> Deserialize<'de>>(&self, name: &str) -> Result<T> {
-        let path = self.note_path(name);
-        let Some(text) = fs::read(&path).at(&path).unless(NO_SUCH_PATH)? else { return Ok(T::default()) };
-        serde_json::from_slice(&text).at(path)
+        let Some(text) = files::attribute(&self.top, note_key(name))? else { return Ok(T::default()) };
+        serde_json::from_slice(&text).at(note_key(name))
     }
 
     pub fn write_note(&self, name: &str, note: &impl Serialize) -> Result<()> {
-        let path = self.note_path(name);
-        path.parent().map_or(Ok(()), files::make_folder)?;
-        files::replace(&path, &serde_json::to_string(note)?, 0o600)
+        setxattr(&self.top, note_key(name), &serde_json::to_vec(note)?, XattrFlags::empty()).at(note_key(name))?;
+        files::sync(&self.top)
     }
 
     pub fn change_note(&self, snapshot: &Snapshot, edit: impl FnOnce(&mut SnapshotNote)) -> Result<()> {
@@ -171,7 +170,7 @@ impl<'a> Store<'a> {
             }
             sleep(millis(100));
         };
-        // btrfs can still take a snapshot when it has no room for another file.
+        // btrfs can still take a snapshot when it has no room for its note.
         self.write_note(&name, &SnapshotNote { reason, ..SnapshotNote::default() }).unless(&[Errno::NOSPC])?;
         command!("btrfs", "subvolume", "snapshot", "-r", self.files()?, self.folder().join(&name)).run()?;
         self.find(&name)?.ok_or(Errno::NOENT).at(name)
@@ -186,7 +185,7 @@ impl<'a> Store<'a> {
             return Ok(false);
         }
         command!("btrfs", "subvolume", "delete", "--commit-after", self.path(snapshot)).run()?;
-        _ = files::remove(self.note_path(&snapshot.name));
+        _ = removexattr(&self.top, note_key(&snapshot.name));
         Ok(true)
     }
 
@@ -195,9 +194,5 @@ impl<'a> Store<'a> {
         command!("btrfs", "filesystem", "sync", &self.top).run()?;
         command!("btrfs", "subvolume", "sync", &self.top).run()?;
         command!("btrfs", "filesystem", "sync", &self.top).run().map(drop)
-    }
-
-    pub fn reserve(&self) -> PathBuf {
-        self.top.join("reserve")
     }
 }

@@ -3,16 +3,16 @@
 use std::fs::File;
 use std::path::Path;
 
-use rustix::fs::{OFlags, XattrFlags, setxattr};
+use rustix::fs::{XattrFlags, setxattr};
 use rustix::io::Errno;
 use walkdir::WalkDir;
 
 use super::changes::measure;
 use super::policy::{self, Relief};
-use super::store::{ACCEPTED, EVICTED, Reason, Room, SETTINGS_KEY, Snapshot, Store};
+use super::reserve;
+use super::store::{ACCEPTED, EVICTED, Reason, SETTINGS_KEY, Snapshot, Store};
 use crate::error::{Outcome, Result, fail};
 use crate::image::btrfs;
-use crate::layout::blanks;
 use crate::layout::header::SnapshotCounts;
 use crate::system::commands::{Run, command};
 use crate::system::files;
@@ -90,16 +90,11 @@ pub fn make_room(store: &Store<'_>) -> Result<()> {
 }
 
 /// Removes the files that a rollback has replaced, and sets space aside for the next one.
-pub fn prepare_rollback(store: &Store<'_>, Room { size, free }: Room) -> Result<()> {
+pub fn prepare_rollback(store: &Store<'_>) -> Result<()> {
     for number in btrfs::numbers(&store.top)?.1 {
         command!("btrfs", "subvolume", "delete", btrfs::numbered(&store.top, number)).run()?;
     }
-    let bytes = (size / 64).clamp(32 << 20, 1 << 30);
-    let is_reserved = files::status(&store.reserve())?.is_some_and(|it| it.len() >= bytes);
-    if is_reserved || policy::is_scarce(Room { size, free: free.saturating_sub(bytes) }) {
-        return Ok(());
-    }
-    blanks::reserve(&files::open(store.reserve(), OFlags::WRONLY | OFlags::CREATE)?, 0, bytes).at(store.reserve())
+    reserve::refill(&store.top, store.room()?)
 }
 
 /// The snapshot comes before the new checksum, so after a crash the next start takes it again.
@@ -137,7 +132,8 @@ pub fn remove(store: &Store<'_>, name: &str) -> Result<()> {
 pub fn release(store: &Store<'_>) -> Result<()> {
     let _lock = lock(store)?;
     // This one stays, so the next flood has a state before it.
-    accept(store, &store.take(Reason::Manual)?)
+    let take = || store.take(Reason::Manual);
+    accept(store, &take().or_else(|error| if reserve::spend(&store.top)? { take() } else { Err(error) })?)
 }
 
 fn accept(store: &Store<'_>, from: &Snapshot) -> Result<()> {
@@ -158,12 +154,12 @@ fn keep_passwords(replaced: &Path, root: &Path) -> Result<()> {
 /// Returns the name of the snapshot that has the replaced files. Nothing may use them.
 pub fn roll_back(store: &Store<'_>, name: &str) -> Result<String> {
     let (target, current) = (named(store, name)?, btrfs::numbers(&store.top)?.0);
+    if policy::is_scarce(store.room()?) {
+        reserve::spend(&store.top)?;
+    }
     let replaced = store.take(Reason::Rollback)?;
     command!("btrfs", "subvolume", "snapshot", store.path(&target), btrfs::numbered(&store.top, current + 1)).run()?;
     // All that follows only helps the keeper, and can fail on full storage.
-    if policy::is_scarce(store.room()?) {
-        _ = files::remove(store.reserve());
-    }
     _ = keep_passwords(&store.path(&replaced), &store.files()?);
     for snapshot in store.all()?.iter().filter(|it| it.id >= target.id) {
         _ = store.change_note(snapshot, |note| note.undone = snapshot.id > target.id);
