@@ -21,8 +21,9 @@ pub struct Image {
     /// The size of the file system, which each brick reserves. It can rise while the service runs, but never fall.
     /// For example: `50GiB`.
     pub size: ImageSize,
-    /// The file system of a new image. The default is `btrfs` for a service with `samba`, `container` or `compose`, unless it
-    /// also has `postgresql`, `mariadb` or `nfs`. Otherwise, it is `xfs`. An existing image keeps its file system.
+    /// The file system. The default for a new image is `btrfs` for a service with `samba`, `container` or `compose`, unless it
+    /// also has `postgresql`, `mariadb` or `nfs`. Otherwise, it is `xfs`. If you write another one than an existing image has,
+    /// `apply --allow disruptive` stops the service, and copies its files out and in again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub filesystem: Option<ImageFilesystem>,
     /// How many snapshots are kept. They need btrfs, which this key chooses. With btrfs, the default is

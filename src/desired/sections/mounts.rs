@@ -131,6 +131,10 @@ impl Mount {
         self.uses_image() && self.filesystem == ImageFilesystem::Btrfs
     }
 
+    pub(crate) fn desired_filesystem(&self) -> ImageFilesystem {
+        self.image.and_then(Image::chosen_filesystem).unwrap_or(self.filesystem)
+    }
+
     /// Where the volume itself is mounted.
     #[must_use]
     pub fn volume_path(&self) -> AbsPath {

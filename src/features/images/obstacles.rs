@@ -83,6 +83,7 @@ fn needs_all_reports(image: &ImageMount<'_>) -> Option<Blocked> {
         .or_else(|| without_lockstep(image))
         .or_else(|| other_client(image))
         .or_else(|| too_small(image))
+        .or_else(|| too_full_to_convert(image))
         .or_else(|| no_room(image))
 }
 
@@ -106,7 +107,7 @@ fn changed_bricks(image: &ImageMount<'_>) -> Option<Blocked> {
     let (name, gluster) = (&image.mount.volume, GlusterState::observed(image.cx));
     let (there, migration) = (gluster.volume(name)?, image.volume.migration.as_ref());
     let mut route = migration.iter().flat_map(|it| it.route.iter().flatten());
-    if image.mount.awaits_move && (migration.is_some() || there.bricks.len() != image.volume.bricks.len()) {
+    if image.moves() && (migration.is_some() || there.bricks.len() != image.volume.bricks.len()) {
         let because = format!("the bricks of volume {name} cannot change while its files move into or out of an image");
         return Some(refusal(because, "apply one of the two changes first"));
     }
@@ -137,6 +138,12 @@ fn growth_without_server(image: &ImageMount<'_>) -> Option<Blocked> {
 fn wrong_side(image: &ImageMount<'_>) -> Option<Blocked> {
     let (service, phase) = (image.service, image.header().map(|header| header.state));
     match (image.in_cib()?, phase) {
+        (true, _) if image.is_half_converted() => image.mount.image.is_none().then(|| {
+            refusal(
+                "its change to another file system is not finished".to_owned(),
+                "put `image` back until that has ended",
+            )
+        }),
         (true, None) => Some(refusal(
             format!("service {service} has its files in an image, but no brick has it"),
             "bring a brick with the image back; to start with an empty one, remove the service (`state: absent`) first",
@@ -171,7 +178,7 @@ fn without_lockstep(image: &ImageMount<'_>) -> Option<Blocked> {
 
 /// A move would remove what it writes.
 fn other_client(image: &ImageMount<'_>) -> Option<Blocked> {
-    let (cx, mount) = (image.cx, Some(image.mount).filter(|it| it.awaits_move)?);
+    let (cx, mount) = (image.cx, Some(image.mount).filter(|_| image.moves())?);
     let hosts: Vec<&str> = cx.spec.nodes.keys().map(|node| cx.spec.storage_of(node)).collect();
     let query = switch::client_problems(mount.volume.as_str(), mount.volume_path().as_str(), &hosts);
     let answers: Vec<_> = cx.spec.nodes.keys().map(|node| (node, cx.query(node, &query))).collect();
@@ -202,11 +209,26 @@ fn too_small(image: &ImageMount<'_>) -> Option<Blocked> {
         .filter(|_| bytes > room)
 }
 
+fn too_full_to_convert(image: &ImageMount<'_>) -> Option<Blocked> {
+    let (size, used) =
+        (image.mount.image.filter(|_| image.converts())?.size, image.header()?.size.saturating_sub(image.free()?));
+    let hint = format!(
+        "write at least `{}: {}`",
+        image.size_key(),
+        ImageSize::of_bytes(used / FILL_PERCENT * 100 + (1 << 20))
+    );
+    Some(refusal(format!("its files have {}, too much for a new file system of {size}", human_size(used)), hint))
+        .filter(|_| used > size.bytes() / 100 * FILL_PERCENT)
+}
+
 fn no_room(image: &ImageMount<'_>) -> Option<Blocked> {
     let size = image.header().map_or(0, |header| header.size);
     let more = match image.mount.image {
         // An interrupted job has reserved a part already, and the next one finds out whether the rest fits.
         Some(_) if image.job().is_some() || (image.exists() && size == 0) => return None,
+        Some(desired) if image.converts() && !image.header()?.has_copy => {
+            desired.size.bytes().saturating_sub(image.free().unwrap_or_default())
+        }
         Some(desired) => desired.size.bytes().saturating_sub(size),
         None if image.header()?.has_copy => return None,
         None => size.saturating_sub(image.free()?),

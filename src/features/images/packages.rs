@@ -11,7 +11,10 @@ fn helpers_used(spec: &Spec) -> impl Iterator<Item = Helper> + use<> {
 }
 
 pub(super) fn needed(spec: &Spec, facts: &NodeFacts) -> Vec<&'static str> {
-    let has_btrfs = spec.mounts.values().any(|mount| mount.filesystem == ImageFilesystem::Btrfs);
+    let has_btrfs = spec
+        .mounts
+        .values()
+        .any(|mount| [mount.filesystem, mount.desired_filesystem()].contains(&ImageFilesystem::Btrfs));
     helpers_used(spec)
         .filter(|it| has_btrfs || *it != helpers::BTRFS)
         .filter_map(|helper| helper.package(facts))

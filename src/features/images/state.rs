@@ -100,9 +100,25 @@ impl<'a> ImageMount<'a> {
         Some(if self.header()?.snapshots.is_some() { ImageFilesystem::Btrfs } else { ImageFilesystem::Xfs })
     }
 
+    /// Whether it is to be formatted again, or a job has begun that and left the files on the volume.
+    pub(super) fn converts(&self) -> bool {
+        let differs = self.filesystem().is_some_and(|it| it != self.mount.desired_filesystem());
+        self.mount.image.is_some() && self.in_cib() == Some(true) && (differs || self.is_half_converted())
+    }
+
+    pub(super) fn is_half_converted(&self) -> bool {
+        let lacks_files = |it: &ImageHeader| it.state != ImagePhase::Live && it.equal_at.is_empty() && it.has_copy;
+        self.in_cib() == Some(true) && self.any_header().is_some_and(lacks_files)
+    }
+
+    /// Whether its files are to be copied, at the end of which the service stops.
+    pub(super) fn moves(&self) -> bool {
+        self.mount.awaits_move || self.converts()
+    }
+
     /// How many snapshots it is to keep. `None` for XFS.
     pub(super) fn snapshot_counts(&self) -> Option<SnapshotCounts> {
-        let image = self.mount.image.filter(|_| self.mount.filesystem == ImageFilesystem::Btrfs)?;
+        let image = self.mount.image.filter(|_| self.mount.desired_filesystem() == ImageFilesystem::Btrfs)?;
         Some(image.snapshots.map(|it| it.0).unwrap_or_default())
     }
 

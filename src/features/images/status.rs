@@ -90,7 +90,8 @@ fn unreadable(image: &ImageMount<'_>) -> Option<String> {
     match image.missing_report() {
         Some(why @ UnknownReason::Unreadable(..)) => Some(format!("the image on volume {volume} is unknown: {why}")),
         Some(_) => None,
-        None => image.header().is_none().then(|| format!("no brick of volume {volume} has the header of its image")),
+        None => (image.header().is_none() && !image.is_half_converted())
+            .then(|| format!("no brick of volume {volume} has the header of its image")),
     }
 }
 
@@ -98,6 +99,10 @@ fn unfinished(image: &ImageMount<'_>) -> Option<String> {
     let (volume, suggest) = (&image.mount.volume, |next| image.cx.suggest(next));
     if let Some((node, progress)) = image.job() {
         return Some(format!("a job for the image on volume {volume} runs on {node}: {progress}"));
+    }
+    if image.converts() {
+        let (filesystem, apply) = (image.mount.desired_filesystem(), suggest(Next::ApplyAllowing(&[Risk::Disruptive])));
+        return Some(format!("the files of volume {volume} are not yet on {filesystem}: {apply} moves them"));
     }
     if image.mount.awaits_move {
         let (side, apply) = (

@@ -1,4 +1,4 @@
-//! Which file system an image gets, and what an existing one cannot do.
+//! Which file system an image gets, and where btrfs is impossible.
 
 use std::borrow::Cow;
 
@@ -60,7 +60,7 @@ fn node_without_btrfs<'a>(cx: &PlanContext<'a>) -> Option<&'a str> {
     cx.spec.nodes.keys().find(|node| lacks(node)).map(|it| it.as_str())
 }
 
-/// An image keeps the file system that it has.
+/// An image keeps the file system that it has, unless the spec names another one.
 pub(crate) fn stage(cx: &PlanContext<'_>, spec: &mut Cow<'_, Spec>) {
     let actual = |image: &ImageMount<'_>| {
         let is_impossible = || image.mount.filesystem == Btrfs && node_without_btrfs(cx).is_some();
@@ -73,16 +73,14 @@ pub(crate) fn stage(cx: &PlanContext<'_>, spec: &mut Cow<'_, Spec>) {
 }
 
 pub(crate) fn obstacle(image: &ImageMount<'_>) -> Option<Blocked> {
-    let (chosen, actual) = (image.mount.image?.chosen_filesystem(), image.mount.filesystem);
-    let (because, hint) = if actual == Btrfs && is_exported(image.cx.spec, image.mount) {
-        (format!("it has btrfs, and {NFS_NEEDS_XFS}"), "give `nfs` a service of its own".to_owned())
-    } else if chosen.is_none_or(|it| it == actual) {
-        return None;
-    } else if image.filesystem().is_some() {
-        let hint = "remove `filesystem` and `snapshots`; the manual's page on snapshots says how to change over";
-        (format!("it has {actual}, and cannot be formatted again while it has the files"), hint.to_owned())
+    image.mount.image.filter(|_| image.mount.desired_filesystem() == Btrfs)?;
+    let (because, hint) = if is_exported(image.cx.spec, image.mount) {
+        (
+            format!("it has btrfs, and {NFS_NEEDS_XFS}"),
+            "give `nfs` a service of its own; or first apply `filesystem: xfs` without `nfs`",
+        )
     } else {
-        (format!("{} has no btrfs", node_without_btrfs(image.cx)?), "remove `filesystem` and `snapshots`".to_owned())
+        (format!("{} has no btrfs", node_without_btrfs(image.cx)?), "remove `filesystem` and `snapshots`")
     };
     Some(Blocked::new(Cause::Refused, because, hint))
 }

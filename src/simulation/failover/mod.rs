@@ -32,6 +32,7 @@ mod secrets;
 mod service_changes;
 pub(crate) mod shapes;
 mod shares;
+mod snapshots;
 mod supervisor;
 mod templates;
 mod time_limit;

@@ -16,6 +16,7 @@ pub enum Task<'a> {
     Reserve { brick: &'a Path, size: u64 },
     Adjust(Shape<'a>),
     Move { direction: Direction, equal_at: Option<&'a str> },
+    Convert(&'a str, Shape<'a>),
     RemoveFiles,
     RemoveImage,
 }
@@ -32,6 +33,7 @@ impl<'a> Task<'a> {
             ["move", direction, version] => {
                 Self::Move { direction: direction.parse().ok()?, equal_at: (version != "-").then_some(version) }
             }
+            ["convert", version, ref shape @ ..] => Self::Convert(version, parse_shape(shape)?),
             ["remove-files"] => Self::RemoveFiles,
             ["remove-image"] => Self::RemoveImage,
             _ => return None,
@@ -47,6 +49,7 @@ impl<'a> Task<'a> {
             Self::Reserve { brick, size } => reserve::reserve(volume, brick, size),
             Self::Adjust(ref shape) => adjust(volume, shape),
             Self::Move { direction, equal_at } => moves::move_files(volume, direction, equal_at),
+            Self::Convert(version, ref shape) => moves::convert(volume, shape, version),
             Self::RemoveFiles => moves::remove_plain_copy(volume),
             Self::RemoveImage => moves::remove_image(volume),
         }

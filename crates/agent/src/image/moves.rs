@@ -10,7 +10,7 @@ use lockstep::words;
 
 use super::claim::lock_disk;
 use super::copy::Copier;
-use super::create::user_files;
+use super::create::{Shape, adjust, create, user_files};
 use super::header;
 use super::jobs::{report, report_share};
 use super::places::Places;
@@ -95,6 +95,26 @@ fn begin_move(volume: &str, header: &mut Header, direction: Direction, plain: &P
     header.has_copy = true;
     header.equal_at.clear();
     Ok(())
+}
+
+/// Gives the image the other file system. The files wait on the volume meanwhile, and the service must be stopped.
+///
+/// Until they are back, the header does not let the service start. After an interruption, this formats the image again.
+pub fn convert(volume: &str, shape: &Shape<'_>, version: &str) -> Result<()> {
+    let places = Places::of_job(volume);
+    let header = with_sharded_volume(&places, || header::read(&places))?;
+    if header.state == ImageState::Live || !header.equal_at.is_empty() {
+        if header.snapshots.is_some() == shape.snapshots.is_some() {
+            return Ok(());
+        }
+        move_files(volume, Direction::Out, Some(version))?;
+    } else if !header.has_copy {
+        fail!(Refused: "the image on volume {volume} does not have the files of the service");
+    }
+    with_sharded_volume(&places, || mark_as_new(&places))?;
+    create(volume, shape, ImageState::Spare)?;
+    adjust(volume, shape)?;
+    move_files(volume, Direction::In, Some(version))
 }
 
 /// Runs on the node of the service, which shows that the image has its files.

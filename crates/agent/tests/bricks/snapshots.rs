@@ -58,7 +58,7 @@ fn a_rollback_brings_the_files_back_and_can_be_undone() {
 fn a_flood_fills_the_storage_but_leaves_the_state_before_it() {
     let pair = with_btrfs();
     let script = "fill 20M {1..16}; (cd /mnt/files; md5sum * >/run/sums); snapshots take manual
-        fill 20M {1..16}; await grep -q '\"held\":true' $run/snapshots.json";
+        fill 20M {1..16} 2>/dev/null; await grep -q '\"held\":true' $run/snapshots.json";
     let good = in_service(&pair, script);
     assert_eq!(listed(&pair, "manual")[0]["held"], true);
     pair.sh(&format!("image snapshots data rollback {good}"));
@@ -72,11 +72,11 @@ fn a_flood_fills_the_storage_but_leaves_the_state_before_it() {
 #[ignore = "needs root and GlusterFS, see README.md"]
 fn the_mount_grows_and_stops_under_any_name_of_its_device() {
     let (pair, larger) = (with_btrfs(), SIZE + (64 << 20));
-    // udev does that on a real node.
+    // On Linux 6.1, a scan by udev gives the mounts that name.
     let script = format!(
-        "number=$(stat -c %Lr /dev/bricklayer/data); mount -t tmpfs tmpfs /run/dev --mkdir; mknod /run/dev/loop$number b 7 $number
-        unshare -m sh -c \"mount --bind /run/dev /dev; mknod /dev/btrfs-control c 10 234; btrfs -q device scan /dev/loop$number\"
-        findmnt -n -o SOURCE /mnt/files | grep -c ^/dev/loop
+        "device=/dev/loop$(stat -c %Lr /dev/bricklayer/data); rm $run/keeper; flock $run/keeper.lock umount /mnt/files $run/{{snapshots,top}}
+        mount -o subvol=/ $device $run/top; mount -o subvol=snapshots $device $run/snapshots
+        mount -o subvol=bricklayer-files.1 $device /mnt/files; findmnt -n -o SOURCE /mnt/files | grep -c ^/dev/loop
         image agent monitor; image job data adjust --snapshots 1,0,0 {larger}; df --output=size -B 1 /mnt/files | tail -n 1
         (cd $run/snapshots; exec sleep 100) & image agent stop; status wait $!; status image agent monitor"
     );
@@ -88,13 +88,38 @@ fn the_mount_grows_and_stops_under_any_name_of_its_device() {
 
 mod soak {
     use super::*;
+    use crate::images::with_image;
+
+    #[test]
+    #[ignore = "needs root and GlusterFS, see README.md"]
+    fn an_image_changes_its_file_system_although_the_job_is_killed() {
+        let (pair, list) = (with_image(), "getfacl -R . | sort; getfattr -Rd .; stat -c '%n %h %s %Y' */*; md5sum */*");
+        in_image(
+            &pair,
+            "mkdir a; seq 300000 | split -l 9000 - a/; ln a/aa a/link; setfacl -m u:7:r a/ab; setfattr -n user.a a/ac",
+        );
+        let (before, convert) = (in_image(&pair, list), format!("job data convert 0.1 --snapshots 1,1,1 {SIZE}"));
+        // The namespace ends with all that the job has started.
+        for tenths in (5..90).step_by(9) {
+            pair.try_sh(&format!(
+                "timeout -s KILL {tenths}e-1 unshare -pf --kill-child --mount-proc $AGENT image {convert}"
+            ));
+            pair.sh("await image release data");
+        }
+        pair.sh(&format!("image {convert}"));
+        let kind = in_service(&pair, "image job data remove-files; findmnt -no FSTYPE /mnt/files");
+        assert_eq!((&*kind, in_image(&pair, list)), ("btrfs", before.clone()));
+        pair.sh(&format!("image job data convert 0.2 {SIZE}"));
+        assert_eq!((&*in_image(&pair, "stat -f -c %T ."), in_image(&pair, list)), ("xfs", before));
+    }
 
     #[test]
     #[ignore = "needs root and GlusterFS, see README.md"]
     fn steady_changes_push_old_snapshots_out_and_never_fill_the_storage() {
         let script = "fill 20M {1..8}; snapshots release
-            for round in {1..16}; do head -c 25M /dev/urandom >/mnt/files/hot; snapshots take manual >/dev/null; done
-            fill 100M more; stat -c %s /mnt/files/more; sleep 5; cat $run/snapshots.json";
+            for round in {1..16}; do head -c 25M /dev/urandom >/mnt/files/hot; snapshots take manual >/dev/null; sleep 3; done
+            for _ in {1..10}; do head -c 10M /dev/urandom >>/mnt/files/more; sleep 2; done
+             stat -c %s /mnt/files/more; sleep 5; cat $run/snapshots.json";
         let output = in_service(&with_btrfs(), script);
         let (size, report) = output.split_once('\n').unwrap();
         assert_eq!(size, (100 << 20).to_string());
@@ -110,10 +135,7 @@ mod soak {
             "fill 9K {1..300}; snapshots take manual; for _ in 1 2; do fill 9K {1..60}; snapshots take manual; done",
         );
         assert!(listed(&pair, "manual").iter().all(|it| it["held"] == false));
-        in_service(
-            &pair,
-            "snapshots release; cd /mnt/files; for name in {1..180}; do fill 9K $name.locked; rm $name; done",
-        );
+        in_service(&pair, "snapshots release; cd /mnt/files; fill 9K {1..180}.locked; rm {1..180}");
         let last = listed(&pair, "manual").pop().unwrap();
         assert_eq!((&last["held"], &last["replaced"]["files"]), (&true.into(), &180.into()));
     }

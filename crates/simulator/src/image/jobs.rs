@@ -70,6 +70,20 @@ fn run(world: &mut World, at: &NodeName, volume: &str, task: &[&str]) -> Result<
         }
         ["adjust", shape @ ..] => Some(adjust(world, (at, volume), open(world, at, volume)?, shape)?),
         ["move", direction, version] => Some(copy(world, at, volume, *direction == "in", version)?),
+        ["convert", version, shape @ ..] => {
+            copy(world, at, volume, false, version)?;
+            let snapshot_counts = (shape.first() == Some(&"--snapshots")).then_some([0; 3]);
+            let (equal_at, snapshots) = ((*version).to_owned(), Vec::new());
+            let new = StoredImage {
+                is_live: false,
+                has_copy: true,
+                equal_at,
+                snapshot_counts,
+                snapshots,
+                ..open(world, at, volume)?
+            };
+            Some(adjust(world, (at, volume), new, shape)?)
+        }
         ["remove-files"] if has_mounted(&world.nodes[at], volume) => {
             change_databases(world, at, volume, |all| all.retain(|path, _| path.starts_with(INSIDE)));
             Some(StoredImage { has_copy: false, ..open(world, at, volume)? })

@@ -43,7 +43,7 @@ fn assess_image(image: &ImageMount<'_>, images: &[ImageMount<'_>], found: &mut A
         return;
     }
     if let Some(why) = image.missing_report() {
-        let has_work = image.mount.awaits_move || image.header().is_none() || image.needs_growth();
+        let has_work = image.moves() || image.header().is_none() || image.needs_growth();
         if has_work && why != UnknownReason::NotAsked {
             let answered = subject(image).is(SubjectState::Answering);
             let summary = format!("the bricks of volume {} to report its image", image.mount.volume);
@@ -67,7 +67,7 @@ fn assess_image(image: &ImageMount<'_>, images: &[ImageMount<'_>], found: &mut A
     if let (Some(first), false) = (all.first_mut(), is_ready) {
         first.start.provides.push(ready);
     }
-    all.extend(if image.mount.awaits_move { moves::copy(image, images) } else { moves::clean_up(image) });
+    all.extend(if image.moves() { moves::copy(image, images) } else { moves::clean_up(image) });
     if let Some(wait) = moves::await_mount(image) {
         for job in &mut all {
             job.start.requires.extend(wait.provides.iter().cloned());
@@ -82,7 +82,8 @@ fn assess_image(image: &ImageMount<'_>, images: &[ImageMount<'_>], found: &mut A
 }
 
 fn create(image: &ImageMount<'_>, outline: &[String]) -> Option<ImageJob> {
-    let (desired, volume) = (image.mount.image.filter(|_| image.header().is_none())?, &image.mount.volume);
+    let (desired, volume) =
+        (image.mount.image.filter(|_| image.header().is_none() && !image.converts())?, &image.mount.volume);
     let size = reserve::first_size(desired.size);
     let snapshots = image.snapshot_counts();
     let task = ImageTask::Create { is_live: image.mount.uses_image(), shape: ImageShape { size, snapshots, outline } };
@@ -102,6 +103,9 @@ fn create(image: &ImageMount<'_>, outline: &[String]) -> Option<ImageJob> {
 /// The job that grows the image, or brings its snapshots or its outline up to date.
 fn adjust(image: &ImageMount<'_>, outline: &[String]) -> Option<ImageJob> {
     let (size, volume, header) = (image.mount.image?.size, &image.mount.volume, image.header());
+    if image.is_half_converted() {
+        return None;
+    }
     let before = header.map_or(reserve::first_size(size), |header| ImageSize::of_bytes(header.size));
     let is_outlined = header.is_none_or(|header| header.outline == outline);
     let snapshots = image.snapshot_counts();

@@ -5,37 +5,50 @@
 
 use super::jobs::{ImageJob, POLL, subject};
 use crate::desired::{conditions, subjects};
-use crate::features::images::program::{ImagePhase, ImageTask};
+use crate::features::images::program::{ImagePhase, ImageShape, ImageTask};
 use crate::features::images::state::ImageMount;
 use crate::model::{Difference, Hazard, Risk, Sentence, Step, SubjectState, Verb};
 
 /// No part of a move begins unless its pause is allowed.
 pub(super) fn with_pause(image: &ImageMount<'_>, step: Step) -> Step {
     let is_disabled = image.pacemaker().is_some_and(|it| it.cib.is_disabled(image.service.as_str()));
-    if !image.mount.awaits_move || is_disabled {
+    if !image.moves() || is_disabled {
         return step;
     }
-    step.at_risk(Risk::Disruptive, Sentence::about(image.service).words("stops at the end of the move"))
+    let pause =
+        if image.converts() { "stops until all its files are copied back" } else { "stops at the end of the move" };
+    step.at_risk(Risk::Disruptive, Sentence::about(image.service).words(pause))
 }
 
 pub(super) fn copy(image: &ImageMount<'_>, all: &[ImageMount<'_>]) -> Vec<ImageJob> {
     let Some(last) = last_copy(image) else { return Vec::new() };
     // The service must not stay stopped for the first copy of another one of its mounts.
-    let others = all.iter().filter(|it| it.service == image.service && it.name != image.name && it.mount.awaits_move);
+    let others = all.iter().filter(|it| it.service == image.service && it.name != image.name && it.moves());
     let copied = others.filter_map(first_copy).map(|job| job.is(SubjectState::Finished));
     first_copy(image).into_iter().chain([last.with(|step| copied.fold(step, Step::requires))]).collect()
 }
 
 fn copy_job(image: &ImageMount<'_>, verb: Verb, what: &str, cib_version: Option<&str>) -> Option<ImageJob> {
-    let (node, volume, into_image) = (super::nodes::worker(image)?, &image.mount.volume, image.mount.image.is_some());
+    let (node, volume, outline) = (super::nodes::worker(image)?, &image.mount.volume, image.outline());
+    let into_image = image.mount.image.is_some() && !image.converts();
     let (place, sides) =
         if into_image { ("into its image", ("volume", "image")) } else { ("out of its image", ("image", "volume")) };
     let (summary, outcome) = (format!("copy {what} of volume {volume} {place}"), format!("{what} to be copied"));
-    let job = ImageJob::new(image, (verb, node), &ImageTask::Copy { into_image, cib_version }, summary, outcome);
+    let mut job = ImageJob::new(image, (verb, node), &ImageTask::Copy { into_image, cib_version }, summary, outcome);
+    let mut difference = Difference::changed(image.mount.path.as_str(), sides.0, sides.1);
+    if let Some((cib_version, desired)) = cib_version.zip(image.mount.image).filter(|_| image.converts()) {
+        let shape = ImageShape { size: desired.size, snapshots: image.snapshot_counts(), outline: &outline };
+        let summary = format!("format the image on volume {volume} again, and copy the files back");
+        let outcome = "the files to be copied back".to_owned();
+        job = ImageJob::new(image, (verb, node), &ImageTask::Convert { cib_version, shape }, summary, outcome);
+        difference = Difference::new("filesystem", image.mount.desired_filesystem().to_string());
+    }
+    if image.converts() && !image.is_half_converted() && image.mount.has_snapshots() {
+        job = job.with(|step| step.at_risk(Risk::Destructive, "XFS has no snapshots, so all are lost"));
+    }
     // Another transaction would interrupt the service a second time, or void the last copy.
     let mut required = vec![conditions::pacemaker_configured(image.cx.spec), conditions::has_dc(image.cx.spec)];
     required.extend(super::nodes::mountable(image));
-    let difference = Difference::changed(image.mount.path.as_str(), sides.0, sides.1);
     Some(job.with(|step| required.into_iter().fold(step.because(difference), Step::requires)))
 }
 
@@ -44,7 +57,9 @@ fn first_copy(image: &ImageMount<'_>) -> Option<ImageJob> {
     let (job, ran) =
         (copy_job(image, Verb::Copy, "the files", None)?.with(|step| with_pause(image, step)), &image.cx.intent.ran);
     let is_copied = ran.contains(&job.start.id) && image.job().is_none() && job.failure(image).is_none();
-    let is_past = image.held_version().is_some() || ran.contains(&subject(image).step_id(Verb::Move));
+    let is_past = image.held_version().is_some()
+        || image.is_half_converted()
+        || ran.contains(&subject(image).step_id(Verb::Move));
     (!is_copied && !is_past).then_some(job)
 }
 
@@ -63,7 +78,7 @@ pub(super) fn await_mount(image: &ImageMount<'_>) -> Option<Step> {
     let (pacemaker, service) = (image.pacemaker()?, image.service.as_str());
     let is_starting = !pacemaker.cib.is_disabled(service) && pacemaker.state.failures_of(service).next().is_none();
     let is_unmounted = image.in_cib() == Some(true) && image.holder().is_none() && image.job().is_none();
-    let has_job = if image.mount.awaits_move { first_copy(image).is_some() } else { image.needs_growth() };
+    let has_job = if image.moves() { first_copy(image).is_some() } else { image.needs_growth() };
     if !(has_job && is_starting && is_unmounted) {
         return None;
     }

@@ -167,6 +167,11 @@ pub(super) enum ImageTask<'a> {
         into_image: bool,
         cib_version: Option<&'a str>,
     },
+    /// Moves the files out, formats the image again, and moves them in.
+    Convert {
+        cib_version: &'a str,
+        shape: ImageShape<'a>,
+    },
     RemoveFiles,
     RemoveImage,
 }
@@ -190,6 +195,7 @@ impl ImageTask<'_> {
             Self::Copy { into_image, cib_version } => {
                 ["move", if *into_image { "in" } else { "out" }, cib_version.unwrap_or("-")].map(str::to_owned).into()
             }
+            Self::Convert { cib_version, shape } => shaped(&["convert", cib_version], shape),
             Self::RemoveFiles => vec!["remove-files".to_owned()],
             Self::RemoveImage => vec!["remove-image".to_owned()],
         };
