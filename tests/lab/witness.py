@@ -223,7 +223,7 @@ class Worker:
         enter = []
         if node != "local":
             enter = [str(Path(__file__).absolute().with_name("lab")), "in", node]
-            script = '{ [ -z "$2" ] || pidof -q "$2"; } && grep -qE " $1 (fuse|xfs)" /proc/mounts && ' + script
+            script = '{ [ -z "$2" ] || pidof -q "$2"; } && grep -qE " $1 (fuse|xfs|btrfs)" /proc/mounts && ' + script
         # The worker is detached, so that its pipes close when it ends, and only its node has to reap it.
         command = [*enter, "setsid", "--fork", *(["unshare", "--mount"] if in_container else []), "sh", "-c", script]
         command += [Path(__file__).read_text(), options.mount, options.beside]

@@ -41,6 +41,7 @@ mod resync;
 mod security;
 mod service_link;
 mod shapes;
+mod snapshots;
 mod supervisor;
 mod update;
 mod upgrade;

@@ -6,11 +6,12 @@ use std::time::{Duration, Instant};
 
 use super::upgrade::deploy_and_upgrade;
 use crate::lab::harness::{Lab, Release, TUNED_SPEC, now, random_number, report, seed};
-use crate::lab::timing::failover::NODES;
+use crate::lab::timing::failover::{NODES, SERVICE};
 use crate::lab::timing::lockstep::bad_sectors::Target;
 use crate::lab::timing::lockstep::checkpoints::VOLATILE;
 use crate::lab::timing::lockstep::cluster::Cluster;
 use crate::lab::timing::lockstep::faults::Fault;
+use crate::lab::timing::lockstep::with_image::PROGRAM;
 
 /// The faults that a round can combine.
 const FAULTS: [Fault; 21] = [
@@ -66,6 +67,7 @@ fn round(cluster: &Cluster, target: &Target<'_>, number: u64) -> u64 {
     let mut dice = Dice(number);
     let count = match usize::try_from(number).expect("a seed fits") % (FAULTS.len() + 4) {
         _ if number.is_multiple_of(4) => fail_sectors(cluster, target, number, &mut dice),
+        _ if number % 4 == 2 && has_snapshots() => interrupt_snapshots(cluster, number, &mut dice),
         0 => roll_back(cluster, number, &mut dice),
         1 => fill_volume(cluster, number),
         2 => reboot(cluster, number, &mut dice),
@@ -115,7 +117,7 @@ fn combine(cluster: &Cluster, number: u64, first: Fault, dice: &mut Dice) -> u64
 /// Writes all over an image for a moment. A plain volume has no room for that.
 fn scatter(lab: &Lab, node: &str) {
     let script = format!(
-        "places=$(($(stat -f -c '%b / 4096 / 16' /gldata00))) && grep -q ' /gldata00 xfs' /proc/mounts &&
+        "places=$(($(stat -f -c '%b / 4096 / 16' /gldata00))) && grep -qE ' /gldata00 (xfs|btrfs)' /proc/mounts &&
          fallocate -l $((places * 16))M /gldata00/scattered && exec python3 -c '{}' /gldata00/scattered $places 15",
         include_str!("../scatter.py").replace('\'', "")
     );
@@ -162,6 +164,50 @@ fn roll_back(cluster: &Cluster, number: u64, dice: &mut Dice) -> u64 {
     fault.cause(&cluster.lab, node);
     cluster.restore_snapshot(node);
     2
+}
+
+fn has_snapshots() -> bool {
+    std::env::var("BRICKLAYER_LAB_IMAGE").is_ok_and(|it| it.contains("btrfs"))
+}
+
+/// A node loses power while one snapshot or rollback follows the other. The last rollback returns to the files with which the
+/// service has stopped, so no client may lose a write.
+fn interrupt_snapshots(cluster: &Cluster, number: u64, dice: &mut Dice) -> u64 {
+    let (lab, active) = (&cluster.lab, wait_for_failback(cluster));
+    let (rolls_back, fault) = (dice.pick(&[true, false]), dice.pick(&[Fault::PowerCut, Fault::Blackout]));
+    let node = dice.pick(&[active, active, cluster.active_and_standby().1]);
+    announce(
+        number,
+        &format!("{fault:?} of {node} during snapshots; rollbacks: {rolls_back}; the service is on {active}"),
+    );
+    let snapshots = format!("{PROGRAM} snapshots data00");
+    let take = || lab.sh(active, &format!("{snapshots} take manual")).trim().to_owned();
+    let (earlier, mut last) = (take(), None);
+    let repeated = if rolls_back {
+        sleep(Duration::from_secs(2));
+        lab.bricklayer(&["service", "disable", SERVICE, &cluster.spec]).exits(0);
+        last = Some(take());
+        format!("for _ in 1 2 3; do {snapshots} rollback {earlier}; done")
+    } else {
+        format!("for _ in $(seq 9); do {snapshots} take manual; done")
+    };
+    lab.run(&[
+        "in",
+        active,
+        "sh",
+        "-c",
+        "echo \"$0\" >/run/repeat && systemd-run -u repeat --collect sh /run/repeat",
+        &repeated,
+    ]);
+    dice.wait_up_to(6000);
+    fault.cause(lab, node);
+    lab.boot_all();
+    cluster.wait_until(active, "! systemctl is-active repeat");
+    if let Some(last) = last {
+        cluster.wait_until_resynced();
+        lab.bricklayer(&["snapshot", "rollback", SERVICE, "--to", &last, "--yes", &cluster.spec]).exits(0);
+    }
+    1
 }
 
 /// The marker of the clean stop must not outlast the next boot.

@@ -1,6 +1,7 @@
 //! Runs the shop in `tests/lab/shop` from its Compose file, behind ufw.
 
 mod machines;
+mod undo;
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -4,7 +4,7 @@ mod container;
 pub mod guide;
 mod mariadb;
 mod nfs;
-mod samba;
+pub mod samba;
 mod shares;
 mod whole;
 mod wiki;

@@ -3,7 +3,7 @@
 use super::guide::{Guide, assert_none_lost};
 use crate::lab::harness::{FinishedCommand, Release};
 
-pub(super) fn smb(guide: &Guide, user: &str, share: &str, commands: &str) -> FinishedCommand {
+pub fn smb(guide: &Guide, user: &str, share: &str, commands: &str) -> FinishedCommand {
     let password = format!("PASSWD=$(tr -d '\\r' <{user}.password)");
     guide.lab.shell(&format!("{password} timeout 30 smbclient -t 5 -U {user} '//192.168.7.81/{share}' -c '{commands}'"))
 }

@@ -15,7 +15,11 @@ const BRICK: &str = "/glvol00/brick";
 pub fn locate(lab: &Lab, node: &str, file: &str, brick: &str) -> (String, u64) {
     let script = format!(
         r"if [ -d {brick}/.shard ]; then
-          at=$(($(xfs_bmap {file} | sed -n '2s/.*: \([0-9]*\)\.\..*/\1/p') * 512))
+          at=$(($(xfs_io -r -c fiemap {file} | sed -n '2s/.*: \([0-9]*\)\.\..*/\1/p') * 512))
+          if device=$(findmnt -nv -t btrfs -o SOURCE -T {file}); then
+            sync -f {file}; blockdev --flushbufs $device
+            at=$(btrfs-map-logical -l $at -b 4096 $device | awk '$5 ~ /physical/ {{ print $6; exit }}')
+          fi
           echo {brick}/.shard/*.$((at / 16777216 + 1)) $((at % 16777216))
         else echo {} 0; fi",
         file.replace("/gldata00", brick)

@@ -5,10 +5,10 @@ use crate::lab::timing::failover::NODES;
 
 const BRICK: &str = "$(cat /var/run/gluster/vols/data00/*.pid)";
 const SIGNAL_DAEMON: &str = "systemctl kill --kill-whom=main bricklayer-lockstep-data00 --signal";
-const IS_MOUNTED: &str = "grep -qE ' /gldata00 (fuse|xfs)' /proc/mounts";
+const IS_MOUNTED: &str = "grep -qE ' /gldata00 (fuse|xfs|btrfs)' /proc/mounts";
 /// A brick checks its free space only every 5 s.
 const FILL_VOLUME: &str = "\
-grep -q ' /gldata00 xfs' /proc/mounts && disk=/gldata00 || disk=/glvol00
+grep -qE ' /gldata00 (xfs|btrfs)' /proc/mounts && disk=/gldata00 || disk=/glvol00
 fallocate -l $(($(df -k --output=avail $disk | tail -n 1) - 8192))k /gldata00/filler
 head -c 100M /dev/zero >>/gldata00/filler; sleep 8";
 /// A node that has booted with a full disk can have units that gave up.
