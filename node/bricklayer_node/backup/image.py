@@ -75,7 +75,9 @@ class Image:
                 with opened(path) as folder:
                     fcntl.flock(folder, fcntl.LOCK_EX)
                     run("btrfs", "subvolume", "delete", "--commit-after", self.run / "top/snapshots" / path.name)
-                (self.run / "top/notes" / path.name).unlink(missing_ok=True)
+                # A snapshot can lack its note.
+                with suppress(OSError):
+                    os.removexattr(self.run / "top", f"trusted.bricklayer.{path.name}")
             yield
 
     def await_space(self) -> None:

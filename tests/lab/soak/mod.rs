@@ -42,6 +42,7 @@ mod security;
 mod service_link;
 mod shapes;
 mod snapshot_backups;
+mod snapshots;
 mod supervisor;
 mod update;
 mod upgrade;

@@ -157,7 +157,9 @@ impl Application {
         let spec = lab.path(self.0.spec);
         let words: Vec<&str> = RESTORE.split(' ').chain(["--overwrite", &spec]).collect();
         let restore = lab.start(&words);
-        lab.wait_until_within(RECOVERY, active, "test -e /run/erased");
+        let result = "cat /run/bricklayer-backup/nightly/result.*-swap";
+        lab.wait_until_within(RECOVERY, active, &format!("test -e /run/erased || {result}"));
+        lab.sh(active, &format!("! {result}"));
         restore.signal("INT");
         restore.end();
         lab.run(&["cut", active]).exits(0);
