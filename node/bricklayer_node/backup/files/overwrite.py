@@ -82,7 +82,7 @@ class Overwrite:
             # Without its snapshots, an image has nothing else.
             freed = shutil.disk_usage(self.root).used - kept - bytes_in(self.image.run / "top/reserve")
         else:
-            freed = bytes_in(Path(f"{self.root}/")) - kept
+            freed = bytes_in(self.root.resolve()) - kept
         if needed > (room := free_bytes(self.root) + freed):
             sizes = f"needs {needed // MIB} MiB, but {self.root} has only {room // MIB} MiB without the current files"
             raise BackupError(f"the restore {sizes}; enlarge the storage, or restore with `--beside`")
