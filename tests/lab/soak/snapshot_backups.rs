@@ -193,6 +193,8 @@ fn overwrite(release: Release, filesystem: &str) {
     assert_eq!(app.checksum(), saved);
     app.sh("systemctl is-active ledger");
     if has_snapshots {
+        // The keeper takes the first new snapshot in its next round.
+        guide.lab.wait_until_within(RECOVERY, app.node(), &format!("ls {SNAPSHOTS} | grep ."));
         assert!(!guide.lab.succeeds(app.node(), &format!("{torn} | grep .")));
         app.assert_no_snapshot_is_held();
     }
