@@ -75,8 +75,12 @@ fn a_share_has_the_modules_for_apple_unless_the_settings_list_others() {
         ("vfs objects: streams_depot", "timeMachine: 512MiB", "fruit streams_depot"),
     ] {
         let text = samba(settings, &format!("s: {{path: /srv/files/s, write: [ann], {keys}}}"));
-        assert_eq!(setting(&text, "s", "vfs objects"), modules, "{settings} {keys}");
+        let with_xfs = replaced(&text, "size: 1GiB", "size: 1GiB, filesystem: xfs");
+        assert_eq!(setting(&with_xfs, "s", "vfs objects"), modules, "{settings} {keys}");
+        assert_eq!(setting(&text, "s", "vfs objects"), format!("{modules} shadow_copy2 syncops").trim());
     }
+    let own = samba("vfs objects: shadow_copy2", "s: {path: /srv/files/s, write: [ann]}");
+    assert!(!file(&own, SHARES).contains("shadow:") && file(&share("write: [ann]"), SHARES).contains("shadow:snapdir"));
     let text = replaced(&share("write: [ann], timeMachine: 500GiB"), "size: 1GiB", "size: 1TiB");
     assert_eq!(setting(&text, "s", "fruit:time machine"), "yes");
     assert_eq!(setting(&text, "s", "fruit:time machine max size"), "512000M");

@@ -11,7 +11,7 @@ use crate::transport::simulated::Schedule;
 const NFS: &str = "      - nfs: {exports: {e: {path: /srv/files/e, read: [10.0.0.0/8]}}}\n      - ip:";
 
 fn share(keys: &str) -> String {
-    replaced(&template("samba"), "storage: 1GiB", &format!("storage: {{size: 512MiB, {keys}}}"))
+    replaced(&template("samba"), "{size: 1GiB}", &format!("{{size: 512MiB, {keys}}}"))
 }
 
 fn count(cluster: &Cluster) -> Option<usize> {
@@ -33,7 +33,11 @@ fn shares_and_containers_get_snapshots_unless_a_database_or_an_export_is_beside_
         assert_eq!(has(&template(name)), expected, "{name}");
     }
     assert!(!has(&share("filesystem: xfs")) && !has(&replaced(&share(""), "      - ip:", NFS)));
-    assert!(has(&replaced(&template("postgresql"), "storage: 1GiB", "storage: {size: 1GiB, snapshots: true}")));
+    assert!(has(&replaced(
+        include_str!("../../../specs/quickstart.yaml"),
+        "storage: 1GiB",
+        "storage: {size: 1GiB, snapshots: true}"
+    )));
     assert_shows(&validate(&share("filesystem: xfs, snapshots: {daily: 3}")), &["XFS has no snapshots"]);
     assert_shows(&validate(&share("snapshots: hourly")), &["not a value of `snapshots`"]);
     assert_shows(&validate(&replaced(&share("filesystem: btrfs"), "      - ip:", NFS)), &["`nfs` needs XFS"]);

@@ -79,6 +79,7 @@ fn all_types_start_on_bare_nodes_and_keep_their_data_through_a_pulled_plug() {
     ))
     .exits(0);
     lab.sh(standby, "printf '%s\\n' for-bob-only own-secret own-secret | smbpasswd -s -r 192.168.7.81 -U bob");
+    guide.run("snapshot take app").exits(0);
     lab.run(&["unplug", active]).exits(0);
     lab.wait_for_service_on(standby, "files");
     let read = format!(
@@ -87,6 +88,7 @@ fn all_types_start_on_bare_nodes_and_keep_their_data_through_a_pulled_plug() {
     assert_eq!(lab.shell(&read).exits(0).stdout, "42\nDear\nDear\n");
     let words = lab.shell("curl -fs --retry 40 --retry-delay 1 --retry-all-errors 192.168.7.83/word");
     assert_eq!(words.exits(0).stdout, "Yours\n");
+    guide.run("snapshot list app").exits(0).prints("manual");
     lab.shell("PASSWD=own-secret smbclient -U bob //192.168.7.81/office -c ls").exits(0);
     lab.import_live(standby, &lab.path("alone/files.yaml")).exits(0);
     lab.shell("cmp ann.password alone/ann.password && cmp .env alone/.env").exits(0);

@@ -81,7 +81,8 @@ fn run_all(release: Release) {
     guide.add_bob();
     let mut inbox = Inbox::open(&guide.lab);
     guide.edit("\nservices:", &format!("\n{}services:", inbox.section));
-    guide.run("apply").exits(0).prints("24 hourly");
+    guide.run("apply").exits(0);
+    guide.run("status -v").prints("SNAPSHOTS OF");
     guide.run("snapshot rollback files --to 2020-01-01T00.00.00Z --yes").exits(1).prints("has no snapshot");
     flood(&guide, &mut inbox);
     previous_version_after_a_pulled_plug(&guide);
