@@ -35,8 +35,9 @@ fn flood(image: &ImageMount<'_>, report: &SnapshotReport, held: &Snapshot) -> St
         );
     }
     format!(
-        "a large part of the files of {name} was overwritten or deleted after {}, so its snapshot is held: to undo that, run {}; \
+        "a large part of {} was overwritten or deleted after {}, so its snapshot is held: to undo that, run {}; \
          if it was intended, run {release}",
+        image.mount.path,
         held.taken,
         suggest(Next::RollBack(name, &held.name))
     )

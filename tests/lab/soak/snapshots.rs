@@ -70,7 +70,7 @@ fn flood(guide: &Guide, inbox: &mut Inbox<'_>) {
     lab.shell(&format!("rm bad/*; cd bad; {get} && diff -r -x ann.password . ../good")).exits(0);
     lab.shell(&format!("{} --yes", suggested(&rollback, "snapshot release"))).exits(0);
     let [active, _] = guide.active_and_standby("files");
-    lab.wait_until(active, "[ $(df -m --output=avail /srv/files | tail -n 1) -gt 200 ]");
+    lab.wait_until(active, "[ $(df -m --output=avail /srv/files | tail -n 1) -gt 125 ]");
     guide.run("status").exits(0).prints("removed early");
 }
 

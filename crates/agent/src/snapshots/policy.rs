@@ -15,8 +15,6 @@ const WEEK_OFFSET: i64 = 3 * DAY;
 const MOST_REQUESTED: usize = 10;
 /// `status` has a notice below 10 %, which snapshots must not cause.
 const SCARCE_PERCENT: u64 = 12;
-/// On small storage, btrfs can take a tenth for metadata at any time.
-const SCARCE_BYTES: u64 = 512 << 20;
 /// A step belongs to a flood if the largest one is at most so many times as large.
 const FLOOD_RATIO: u64 = 20;
 
@@ -85,7 +83,7 @@ fn bytes<'a>(snapshots: impl IntoIterator<Item = &'a Snapshot>) -> u64 {
 }
 
 pub fn is_scarce(room: Room) -> bool {
-    room.free < (room.size / 100 * SCARCE_PERCENT).max(SCARCE_BYTES.min(room.size / 4))
+    room.free < room.size / 100 * SCARCE_PERCENT
 }
 
 #[derive(Debug, PartialEq, Eq)]

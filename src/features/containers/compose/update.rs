@@ -103,7 +103,7 @@ pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
                 let step = explained(after_all_nodes(cx, &entry, step), (&entry, node), compose, &changed);
                 let snapshot = settings::storage(cx.spec, &entry).filter(|it| it.has_snapshots());
                 snapshot
-                    .map(|it| Difference::new(it.path.as_str(), "gets a snapshot first"))
+                    .map(|it| Difference::new(it.path.as_str(), "gets a snapshot first").of_kind(FieldKind::KeySetting))
                     .into_iter()
                     .fold(step, Step::because)
             }
