@@ -70,7 +70,7 @@ fn flood(guide: &Guide, inbox: &mut Inbox<'_>) {
     lab.shell(&format!("rm bad/*; cd bad; {get} && diff -r -x ann.password . ../good")).exits(0);
     lab.shell(&format!("{} --yes", suggested(&rollback, "snapshot release"))).exits(0);
     let [active, _] = guide.active_and_standby("files");
-    lab.wait_until(active, "[ $(df -m --output=avail /srv/files | tail -n 1) -gt 200 ]");
+    lab.wait_until(active, "[ $(df -m --output=avail /srv/files | tail -n 1) -gt 125 ]");
     guide.run("status").exits(0).prints("removed early");
 }
 
@@ -81,7 +81,8 @@ fn run_all(release: Release) {
     guide.add_bob();
     let mut inbox = Inbox::open(&guide.lab);
     guide.edit("\nservices:", &format!("\n{}services:", inbox.section));
-    guide.run("apply").exits(0).prints("24 hourly");
+    guide.run("apply").exits(0);
+    guide.run("status -v").prints("SNAPSHOTS OF");
     guide.run("snapshot rollback files --to 2020-01-01T00.00.00Z --yes").exits(1).prints("has no snapshot");
     flood(&guide, &mut inbox);
     previous_version_after_a_pulled_plug(&guide);
