@@ -9,6 +9,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use super::image_variables;
 use super::passwords::{can_be_secret, in_arguments, is_secret_name};
 use super::yaml_parser;
 use super::yaml_tree::YamlNode;
@@ -19,7 +20,13 @@ use crate::model::{DEFAULT_SPEC, KEPT_SECRETS, OtherFile, SecretRef, Source, Sto
 pub(crate) fn without_secrets(stored: &StoredFiles) -> StoredFiles {
     let needed = parse(stored.spec()).map(|spec| backup_passwords(&spec)).unwrap_or_default();
     let (declared, mut kept) = (declared_secrets(stored), stored.clone());
-    for (path, bytes) in stored.all().iter().filter(|(path, _)| !needed.contains(*path)) {
+    let of_images = variables_of_images(stored);
+    for (path, bytes) in
+        stored.all().iter().filter(|(path, _)| !needed.contains(*path) && !image_variables::is_kept(path))
+    {
+        if let Some(beside) = image_variables::kept_path(path).filter(|_| !of_images.is_empty()) {
+            kept.set(&beside, image_variables::lines(&String::from_utf8_lossy(bytes), &of_images).as_bytes().into());
+        }
         match document(path, bytes) {
             Some((text, root)) => {
                 let masks = passwords(&root).into_iter().map(|it| (it.at, format!("'{}'", it.masked)));
@@ -43,7 +50,10 @@ pub(crate) fn with_secrets(
     let kept = without_secrets(earlier);
     let mut complete = kept.clone();
     for (path, bytes) in kept.removed().iter().filter_map(|path| Some((path, current(path)?))) {
-        complete.set(path, bytes);
+        let earlier = image_variables::kept_path(path).and_then(|it| str::from_utf8(kept.all().get(&it)?).ok());
+        let env = str::from_utf8(&bytes).ok().zip(earlier);
+        let env = env.map(|(now, earlier)| image_variables::restored(now, earlier, &variables_of_images(&kept)));
+        complete.set(path, env.map_or(bytes, |it| it.as_bytes().into()));
     }
     for (path, (text, root)) in kept.all().iter().filter_map(|(path, bytes)| Some((path, document(path, bytes)?))) {
         let now = current(path).unwrap_or_default();
@@ -58,6 +68,14 @@ pub(crate) fn with_secrets(
         complete.set(path, replaced(text, values).as_bytes().into());
     }
     Ok(complete)
+}
+
+fn variables_of_images(stored: &StoredFiles) -> BTreeSet<String> {
+    let documents = stored.all().iter().filter(|(path, _)| *path != Path::new(DEFAULT_SPEC));
+    documents
+        .filter_map(|(path, bytes)| document(path, bytes))
+        .flat_map(|(_, root)| image_variables::names(&root))
+        .collect()
 }
 
 fn parse(text: &str) -> Option<YamlNode> {
@@ -225,6 +243,16 @@ mod tests {
         assert_eq!(kept.spec(), spec.replace("hunter2", "'(secret)'"));
         assert_eq!(without_secrets(&kept).fields(), kept.fields());
         assert_eq!(StoredFiles::read(&kept.fields()).unwrap().removed(), kept.removed());
+    }
+
+    #[test]
+    fn a_restored_version_has_its_own_tags_in_the_env_of_today() {
+        let compose = "services: {a: {image: '${HUB:-x}/a:$TAG', environment: [KEY]}}";
+        let kept =
+            without_secrets(&version("", &[("compose.yaml", compose), (".env", "KEY=hunter2\nTAG=1 # hunter2")]));
+        assert!(kept.all().values().all(|it| !String::from_utf8_lossy(it).contains("hunter2")));
+        let restored = with_secrets(&kept, |_| Some(b"HUB=y\nKEY=new\nexport TAG=2\n"[..].into())).unwrap();
+        assert_eq!(&*restored.all()[Path::new(".env")], b"TAG=1\nKEY=new\n");
     }
 
     #[test]

@@ -13,6 +13,7 @@ mod compose;
 mod explain;
 mod folder;
 pub(crate) mod history;
+mod image_variables;
 pub(crate) mod passwords;
 pub(crate) mod schema;
 mod short_keys;

@@ -156,7 +156,7 @@ impl<'a> Store<'a> {
         self.write_note(&snapshot.name, &note)
     }
 
-    /// It is never kept for long, because an update of the service waits for it.
+    /// An update of the service waits for it. Only a restore that overwrites all files keeps it for long.
     fn lock(&self) -> Result<File> {
         files::lock(&self.places.run.join("snapshots.lock"))
     }

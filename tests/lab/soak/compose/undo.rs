@@ -20,7 +20,8 @@ fn run_all(release: Release) {
     shop.set_version("broken");
     guide.run("plan").prints("gets a snapshot first");
     let saved = shop.order_during(|| failed = Some(guide.run("apply --allow disruptive")));
-    assert_ne!(shop.exec("db", "psql -U postgres -c 'SELECT n FROM orders'").code, 0);
+    let select = r#"sh -c 'PGPASSWORD=$(cat /run/secrets/db_password) psql -U postgres -c "SELECT n FROM orders"'"#;
+    shop.exec("db", select).prints("column \"n\" does not exist");
 
     let rollback = suggested(failed.unwrap().exits(3), "snapshot rollback");
     lab.run(&["registry", "off"]).exits(0);
