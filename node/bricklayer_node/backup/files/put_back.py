@@ -9,8 +9,8 @@ import errno
 import itertools
 import os
 import stat
-from collections.abc import Iterator
-from contextlib import ExitStack, suppress
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 from ...files import age_of, opened
@@ -22,7 +22,7 @@ from ..settings import Backup
 from ..system import BackupError, remove
 from .extract import Extraction, sync_tree
 from .search import folded
-from .tree import Tree
+from .tree import Tree, is_internal
 
 FOLDER = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW
 LONGEST_NAME = 255
@@ -83,30 +83,40 @@ def place(copy: Path, root: Path, path: Path, note: str, *, is_share: bool) -> P
     return Path(*path.parts[:depth], name, *path.parts[depth + 1 :])
 
 
+def need_restorable(root: Path, path: Path, is_left_out: Callable[[Path], bool] = is_internal) -> None:
+    if not path.parts or path.is_absolute() or ".." in path.parts or is_left_out(path):
+        raise BackupError(f"{root / path} is not among the files that can be put back")
+
+
+@contextmanager
+def staged(staging: Path) -> Iterator[Path]:
+    """Yields a free path on the volume that no user can reach or redirect."""
+    remove(staging)
+    staging.mkdir(0o700)
+    try:
+        with opened(staging, FOLDER) as folder:
+            if os.fstat(folder).st_uid != os.geteuid() or os.fstat(folder).st_mode & 0o077:
+                raise BackupError(f"a user has replaced {staging}")
+            yield path_of(folder) / "new"
+    finally:
+        with suppress(OSError):
+            remove(staging)
+
+
 def put_back(restic: Restic, label: str, path: Path, note: str, *, is_share: bool) -> Path:
     """Returns where the path is now, relative to the volume."""
     backup = restic.backup
     backup.need_mount()
     need_whole(backup)
-    if not path.parts or path.is_absolute() or ".." in path.parts or Tree(backup).is_left_out(path):
-        raise BackupError(f"{backup.root / path} is not among the files that can be put back")
+    need_restorable(backup.root, path, Tree(backup).is_left_out)
     target = find_target(backup, "latest")
     if not (chosen := [it for it in target.candidates if it.label == label]):
         raise BackupError(f"the repository no longer has backup {label}")
-    remove(backup.path_staging)
-    backup.path_staging.mkdir(0o700)
-    try:
-        with opened(backup.path_staging, FOLDER) as staging:
-            if os.fstat(staging).st_uid != os.geteuid() or os.fstat(staging).st_mode & 0o077:
-                raise BackupError(f"a user has replaced {backup.path_staging}")
-            folder = path_of(staging) / "new"
-            Extraction(restic, folder, target._replace(candidates=chosen)).run(str(path))
-            backup.step("syncing the files")
-            sync_tree(backup, folder / "data")
-            return place(folder / "data", backup.root, path, note, is_share=is_share)
-    finally:
-        with suppress(OSError):
-            remove(backup.path_staging)
+    with staged(backup.path_staging) as folder:
+        Extraction(restic, folder, target._replace(candidates=chosen)).run(str(path))
+        backup.step("syncing the files")
+        sync_tree(backup, folder / "data")
+        return place(folder / "data", backup.root, path, note, is_share=is_share)
 
 
 def remove_leftovers(backup: Backup) -> None:

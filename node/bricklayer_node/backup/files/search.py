@@ -75,9 +75,23 @@ def mounted_snapshots(restic: Restic) -> Iterator[Path]:
             folder.rmdir()
 
 
+def newest_first(restic: Restic) -> list[Any]:
+    restic.need_access()
+    return sorted(restic.snapshots("complete") or [], key=lambda it: it["time"], reverse=True)
+
+
+def top_of(folder: Path, snapshot: Any) -> Path:
+    """The volume may have had another path when it was saved."""
+    return Path(f"{folder}/{snapshot['short_id']}{snapshot['paths'][0]}")
+
+
+def kind_of(status: os.stat_result) -> str:
+    return KINDS.get(stat.S_IFMT(status.st_mode), "other")
+
+
 def describe(path: Path) -> dict[str, object]:
     status = path.lstat()
-    kind = KINDS.get(stat.S_IFMT(status.st_mode), "other")
+    kind = kind_of(status)
     name, size = os.fsencode(path.name).decode(errors="replace"), status.st_size if kind == "file" else None
     modified = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(status.st_mtime))
     return {"name": name, "kind": kind, "size": size, "modified": modified}
@@ -90,8 +104,7 @@ def entries_of(path: Path) -> list[dict[str, object]]:
 
 def last_with(folder: Path, snapshots: Sequence[Any], typed: Path, *, lists: bool) -> dict[str, object] | None:
     for snapshot in snapshots:
-        # The volume may have had another path when it was saved.
-        top = Path(f"{folder}/{snapshot['short_id']}{snapshot['paths'][0]}")
+        top = top_of(folder, snapshot)
         if (path := stored_path(top, typed)) is not None:
             entries = entries_of(top / path) if lists else []
             return {"label": snapshot["short_id"], "path": "/".join(path.parts), "entries": entries}
@@ -100,8 +113,7 @@ def last_with(folder: Path, snapshots: Sequence[Any], typed: Path, *, lists: boo
 
 def search(restic: Restic, label: str, *paths: str, lists: bool = False) -> None:
     """Prints the last backup up to this one that has each path."""
-    restic.need_access()
-    snapshots = sorted(restic.snapshots("complete") or [], key=lambda it: it["time"], reverse=True)
+    snapshots = newest_first(restic)
     if label not in (labels := [it["short_id"] for it in snapshots]):
         raise BackupError(f"the repository no longer has backup {label}")
     with mounted_snapshots(restic) as folder:

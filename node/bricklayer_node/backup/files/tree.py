@@ -14,6 +14,11 @@ from .attributes import copy_access
 INTERNAL = (".bricklayer-image", ".shard", ".trashcan")
 
 
+def is_internal(path: Path) -> bool:
+    top = "".join(path.parts[:1])
+    return top.startswith(STAGING) or top in INTERNAL
+
+
 def database_paths(backup: Backup) -> set[Path]:
     """Relative to the volume. They include the targets of links, such as a tablespace or a moved data directory."""
     root = backup.root.resolve()
@@ -37,8 +42,7 @@ class Tree:
 
     def is_left_out(self, path: Path) -> bool:
         """Whether no backup has it, and no restore may write to it."""
-        top = "".join(path.parts[:1])
-        return top.startswith(STAGING) or top in INTERNAL or not self.databases.isdisjoint([path, *path.parents])
+        return is_internal(path) or not self.databases.isdisjoint([path, *path.parents])
 
     def add_folders(self, copy: Path) -> None:
         """Gives a copy the folders that it lacks, as the volume has them. A backup can be older than a database."""
