@@ -28,6 +28,7 @@ class Entry(NamedTuple):
     archive: str = "-"
     position: str = "-"
     used: str = "-"
+    changes: str = "-"
 
     def is_damaged(self) -> bool:
         return self.check in ("damaged", "failed")

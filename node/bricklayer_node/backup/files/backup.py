@@ -19,7 +19,7 @@ from ..retention import Entry
 from ..settings import Backup, all_backups
 from ..source import Activity, Source
 from ..system import EXPECTED, BackupError, now
-from . import quiesce
+from . import changes, quiesce, versions
 from .attributes import copy_access, last_exchange, mark_exchange
 from .extract import Extraction, snapshots_folder, sync_tree
 from .put_back import put_back, remove_leftovers
@@ -44,6 +44,8 @@ class Files(Source):
             "mount-snapshots": lambda: replace_process("mount", "--no-lock", snapshots_folder(self.backup)),
             "find": partial(search, self.restic),
             "list": partial(search, self.restic, lists=True),
+            "versions": partial(versions.print_stored, self.restic),
+            "current": partial(versions.print_current, self.backup),
         }
 
     def list_repository(self) -> Listing | None:
@@ -60,7 +62,8 @@ class Files(Source):
         untested, tested = ("live", "restored") if is_live else ("-", "verified")
         check = "failed" if "failed" in tags else tested if "verified" in tags else untested
         ended = int(tags.get("ended", began))
-        return Entry(snapshot["short_id"], "snapshot", began, ended, check=check, used=tags.get("used", "-"))
+        measured = {key: tags.get(key, "-") for key in ("size", "used", "changes")}
+        return Entry(snapshot["short_id"], "snapshot", began, ended, check=check, **measured)
 
     def volume_id(self) -> str:
         with suppress(FileNotFoundError):
@@ -114,6 +117,7 @@ class Files(Source):
         # and does not know which files have holes.
         room = os.statvfs(self.root)
         tags += f",ended={now()},used={(room.f_blocks - room.f_bfree) * room.f_frsize}"
+        tags += changes.measurements(restic, snapshot.id, last)
         restic.locking("the snapshot cannot be tagged", "tag", "--add", tags, snapshot.id)
 
     def save_last_changes(self, draft: Snapshot) -> Snapshot:
