@@ -611,6 +611,39 @@ fn a_deleted_folder_comes_back_from_the_last_backup_that_has_it() {
 }
 
 #[test]
+fn the_history_of_a_file_has_its_backups_and_names_the_version_to_restore() {
+    let cluster = office();
+    let history = document(&cluster, "file history P/Müller");
+    assert_eq!((&history["path"], &history["exists"]), (&json!("/srv/wiki/office/P/Müller"), &json!(false)));
+    let [version] = &history["versions"].as_array().unwrap()[..] else { panic!("{history}") };
+    let to = version["to"].as_str().unwrap();
+    let restore = format!("file restore /srv/wiki/office/P/Müller --to {to}");
+    cluster.run(
+        r"file history \\nas\office\P\Müller",
+        0,
+        &["1 version, and is deleted", "of nightly-wiki-files", &restore],
+    );
+    for (args, parts) in [
+        ("both", ["in 2 places", "`/srv/wiki/office/both` or `/srv/wiki/s/both`"]),
+        ("office/both", ["has its current version", "file history /srv/wiki/office/both"]),
+        ("office/P/x", ["`office/P/x` does not exist", "backup files"]),
+        ("office/P --to 0badc0de", ["there is no snapshot or backup 0badc0de", "file history"]),
+        ("office/P --to yesterday", ["the first snapshot or backup with", "file history"]),
+        ("/srv/wiki/db/pgsql/base", ["belongs to the database of service wiki", "backup list"]),
+        ("/etc/passwd", ["is not in a share", "hint"]),
+        ("/srv/wiki", ["the whole storage", &format!("backup restore nightly-wiki-files --to {to}")]),
+    ] {
+        cluster.run(&format!("file restore {args}"), 1, &parts);
+    }
+    assert_eq!(document(&cluster, "file restore P/Müller --dry-run")["verdict"], "unfinished");
+    cluster.run("file restore P/Müller --yes --timeout 1h", 0, &["`office/P/Müller` is back", to]);
+    cluster.run(&restore, 0, &["as `/srv/wiki/office/P/Müller (backup 20"]);
+    cluster.run("service disable wiki", 0, &[]);
+    cluster.run("file history P/Müller", 0, &["the current files of wiki were not searched", "at least 1 version"]);
+    cluster.run("file history office/P/x", 1, &["are unknown"]);
+}
+
+#[test]
 fn the_beginning_of_several_names_selects_each_of_them() {
     let cluster = Quickstart::of(WIKI);
     assert_eq!(document(&cluster, "backup run nightly --dry-run")["actions"].as_array().unwrap().len(), 2);

@@ -10,7 +10,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Write a spec", &["init", "import", "validate", "explain", "render"]),
     ("Deploy and monitor", &["plan", "apply", "status", "watch"]),
     ("Operate", &["service", "volume", "node", "cluster", "key"]),
-    ("Back up and recover", &["snapshot", "backup", "spec", "runbook"]),
+    ("Back up and recover", &["file", "snapshot", "backup", "spec", "runbook"]),
     ("Test and measure", &["fence", "notify", "drill", "bench", "simulate"]),
     ("Set up your editor and shell", &["schema", "completions", "man"]),
 ];

@@ -34,7 +34,7 @@ use options::{GlobalOptions, LogFormat, OutputFormat};
 #[cfg(feature = "simulator")]
 use crate::cli::commands::simulate;
 use crate::cli::commands::{
-    apply, backup, bench, completions, drill, explain, fence, import, init, key, man, node, notify, plan, power,
+    apply, backup, bench, completions, drill, explain, fence, file, import, init, key, man, node, notify, plan, power,
     render, runbook, schema, service, snapshot, status, validate, versions, volume, watch,
 };
 use crate::model::{BUILD, RELEASE};
@@ -87,6 +87,7 @@ enum CliCommand {
     Drill(drill::DrillArgs),
     Backup(backup::BackupArgs),
     Snapshot(snapshot::SnapshotArgs),
+    File(file::FileArgs),
     Spec(versions::SpecArgs),
     Key(key::KeyArgs),
     Notify(notify::NotifyArgs),
@@ -159,6 +160,7 @@ fn main_with(args: impl IntoIterator<Item = OsString>) -> Exit {
         CliCommand::Drill(args) => block_on(drill::run(&args, &mut ui, global)),
         CliCommand::Snapshot(args) => block_on(snapshot::run(&args, &mut ui, global)),
         CliCommand::Backup(args) => block_on(backup::run(&args, &mut ui, global)),
+        CliCommand::File(args) => block_on(file::run(&args, &mut ui, global)),
         CliCommand::Notify(args) => block_on(notify::run(&args, &mut ui, global)),
         CliCommand::Spec(args) => block_on(versions::run(&args, &mut ui, global)),
         CliCommand::Key(args) => block_on(key::run(&args, &mut ui, global)),

@@ -6,8 +6,8 @@
 use std::sync::LazyLock;
 
 use super::{
-    backups, containers, controls, dependencies, directories, images, lockstep, mariadb, nfs, notify, package_scratch,
-    postgresql, program_files, rehearsal, samba, supervisor, tls, verify, watchdog,
+    backups, containers, controls, dependencies, directories, file_history, images, lockstep, mariadb, nfs, notify,
+    package_scratch, postgresql, program_files, rehearsal, samba, supervisor, tls, verify, watchdog,
 };
 use crate::drill;
 use crate::tools::corosync::join_unit;
@@ -48,6 +48,7 @@ const ALL: &[Installation] = &[
     containers::INSTALLATION,
     verify::program::INSTALLATION,
     backups::program::INSTALLATION,
+    file_history::program::INSTALLATION,
     notify::program::INSTALLATION,
     controls::program::WATCH,
     controls::program::INSTALLATION,

@@ -15,6 +15,7 @@ pub(crate) mod controls;
 pub(crate) mod database_storage;
 mod dependencies;
 mod directories;
+pub(crate) mod file_history;
 pub mod images;
 pub(crate) mod installations;
 pub mod ipv6;
@@ -67,6 +68,7 @@ use containers::Containers;
 use controls::Controls;
 use database_storage::DatabaseStorage;
 use directories::Directories;
+use file_history::FileHistories;
 use images::Images;
 use ipv6::Ipv6;
 use mariadb::MariadbServers;
@@ -233,6 +235,7 @@ impl Roles for PlanRoles {
             &Rehearsals,
             &Dependencies,
             &Backups,
+            &FileHistories,
             &PoolUpgrade,
             &StorageAddresses,
         ],
@@ -283,6 +286,7 @@ impl Roles for RequestRoles {
     const FILLED: &Self = &Self {
         backup: |request| Box::new(backups::request::UseBackup(request)),
         snapshot: |request| Box::new(snapshots::request::UseSnapshots(request)),
+        put_back: |request| Box::new(file_history::request::PutFileBack(request)),
         rotate: |keys| Box::new(key_rotation::RotateKeys(keys)),
         stop_cluster: |degraded| Box::new(power::StopCluster { degraded }),
         start_cluster: |degraded| Box::new(power::StartCluster { degraded }),

@@ -51,8 +51,8 @@ pub use pacemaker_config::{
 };
 pub use plan::{Allow, Intent, NodeTurn, Plan, PlannedStep, Request, Rotation, StepState};
 pub use reports::backups::{
-    BackupCheck, BackupFiles, BackupList, BackupOutcome, BackupStatus, RepositoryContents, StoredBackup, StoredFile,
-    StoredFileKind, StoredPath,
+    BackupChanges, BackupCheck, BackupFiles, BackupList, BackupOutcome, BackupStatus, RepositoryContents, StoredBackup,
+    StoredFile, StoredFileKind, StoredPath,
 };
 pub use reports::benchmark::{
     Benchmark, Bottleneck, Comparison, Effort, LoadTool, Side, Spread, Workload, WriteLatency,
@@ -63,6 +63,7 @@ pub use reports::drill::{
 };
 pub use reports::explanation::Explanation;
 pub use reports::failover::{FailoverStatus, NodeFailure};
+pub use reports::file_history::{FileCopy, FileHistory, FileVersion, PutBackRequest};
 pub use reports::history::{Absence, AbsenceCause, FenceAttempt, Heal, History, Interruption, Reason};
 pub use reports::import::{ImportReport, ImportResult, ImportedElement, Suggestion};
 pub use reports::outcome::ChangeOutcome;

@@ -9,8 +9,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Approval, BackupRequest, Cause, ClusterName, Finding, NodeName, NodeQuery, ResyncStatus, Risk, ServiceName,
-    SnapshotRequest, SpecArguments, SpecCopy, Step, StepId, VolumeName, Work,
+    Approval, BackupRequest, Cause, ClusterName, Finding, NodeName, NodeQuery, PutBackRequest, ResyncStatus, Risk,
+    ServiceName, SnapshotRequest, SpecArguments, SpecCopy, Step, StepId, VolumeName, Work,
 };
 
 /// The risks that the user allows for a run. [`Risk::Safe`] is always allowed.
@@ -79,6 +79,7 @@ pub enum Request {
     Restart(ServiceName),
     Backup(BackupRequest),
     Snapshot(SnapshotRequest),
+    PutBack(PutBackRequest),
     /// Start the self-heal of the volume now.
     Heal(VolumeName),
     /// Start to spread the files of the volume over all its sets, unless that has begun.

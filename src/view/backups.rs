@@ -24,6 +24,10 @@ pub fn list(list: &BackupList, style: TextStyle) -> String {
         match error {
             Some(error) => page.paragraph(2, 4, &[(Paint::Bad, error)]),
             None if stored.is_empty() => page.paragraph(2, 4, &[(Paint::Warn, "there is no backup yet")]),
+            None if stored.iter().any(|it| it.changes.is_some()) => {
+                let head = ["BACKUP", "TYPE", "COMPLETE AT", "SIZE", "CHECK", "FILES"];
+                write_table(&mut page, head, stored.iter().map(row_with_changes));
+            }
             None => write_table(&mut page, ["BACKUP", "TYPE", "COMPLETE AT", "SIZE", "CHECK"], stored.iter().map(row)),
         }
         for gap in gaps(stored) {
@@ -49,9 +53,18 @@ fn gaps(stored: &[StoredBackup]) -> Vec<String> {
     gaps
 }
 
-fn row(
-    StoredBackup { label, kind, began: _, ended, size, check, gap_after: _ }: &StoredBackup,
-) -> [(Paint, String); 5] {
+fn row_with_changes(backup: &StoredBackup) -> [(Paint, String); 6] {
+    let changes = backup.changes.map_or("-".to_owned(), |it| {
+        let counts = [(it.new, "new"), (it.changed, "changed"), (it.deleted, "deleted")];
+        let parts: Vec<_> = counts.iter().filter(|it| it.0 > 0).map(|(count, how)| format!("{count} {how}")).collect();
+        if parts.is_empty() { "no changes".to_owned() } else { parts.join(", ") }
+    });
+    let [label, kind, ended, size, check] = row(backup);
+    let paint = label.0;
+    [label, kind, ended, size, check, (paint, changes)]
+}
+
+fn row(StoredBackup { label, kind, ended, size, check, .. }: &StoredBackup) -> [(Paint, String); 5] {
     let size = size.map_or_else(|| "-".to_owned(), human_size);
     let (paint, check) = match check {
         None => (Paint::Plain, "-"),
@@ -103,6 +116,7 @@ mod tests {
             size: None,
             check: None,
             gap_after: gap.map(time),
+            changes: None,
         };
         let stored = [(10, Some(10)), (20, Some(20)), (30, None), (40, Some(45))].map(backup);
         let expected = [

@@ -80,7 +80,7 @@ mod tests {
     use schemars::generate::SchemaSettings;
 
     use super::super::{
-        apply_report, benchmark, drill, import_report, outage_history, plan_text, status, verification,
+        apply_report, benchmark, drill, file_versions, import_report, outage_history, plan_text, status, verification,
     };
     use super::*;
     use crate::model::{
@@ -217,6 +217,7 @@ mod tests {
                 size: Some(23_068_672),
                 check: None,
                 gap_after: None,
+                changes: None,
             }],
         };
         let file = StoredFile { name: "offer.odt".into(), kind: StoredFileKind::File, size: Some(9), modified: began };
@@ -228,6 +229,7 @@ mod tests {
             size: None,
             check: None,
             gap_after: None,
+            changes: None,
         };
         let paths = vec![StoredPath { backup: name.clone(), stored, path: "/srv/office".into(), files: vec![file] }];
         let files = Document::new(BackupFiles { cluster: cluster.clone(), paths }, None);
@@ -239,6 +241,12 @@ mod tests {
             BackupOutcome { cluster, backup: name, completed: true, message, hint: None, node: None, folder: None };
         let title = "Output of `bricklayer backup run`, `verify`, `restore` and `clean` with `-o json`";
         assert_schema("backup-outcome", title, &Document::new(outcome, None));
+    }
+
+    #[test]
+    fn the_file_history_schema_is_up_to_date() {
+        let document = Document::new(file_versions::tests::deleted_folder(), None);
+        assert_schema("file-history", "Output of `bricklayer file history -o json`", &document);
     }
 
     #[test]

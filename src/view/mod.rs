@@ -11,6 +11,7 @@ pub mod diagnostics;
 pub mod dot;
 pub mod drill;
 pub mod explain;
+pub mod file_versions;
 pub mod import_report;
 pub mod json;
 pub mod metrics;

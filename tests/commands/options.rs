@@ -25,6 +25,7 @@ const CHANGE_NO_CLUSTER: &[&str] = &[
     "service exec",
     "backup list",
     "backup files",
+    "file history",
     "key issue",
     "runbook",
     "spec history",
@@ -38,8 +39,8 @@ const CHANGE_NO_CLUSTER: &[&str] = &[
 ];
 
 /// `watch` never ends, and `bench` needs real nodes. `tests/watch.rs` and `tests/lab/soak/bench.rs` run them.
-/// `spec restore` changes only local files, which `controls.rs` checks.
-const TESTED_ELSEWHERE: &[&str] = &["watch", "bench", "spec restore"];
+/// `spec restore` changes only local files, which `controls.rs` checks. `tests/backups.rs` has the files for `file restore`.
+const TESTED_ELSEWHERE: &[&str] = &["watch", "bench", "spec restore", "file restore"];
 
 const RESTORE: &str = "backup restore nightly --to latest --allow destructive";
 const BESIDE: &str = "backup restore nightly --to latest --beside";
@@ -188,6 +189,7 @@ fn long_commands_keep_their_longer_time_limits() {
     for (words, command) in leaves() {
         let Some(timeout) = command.get_arguments().find(|arg| arg.get_id() == "timeout") else { continue };
         let expected = match words.as_str() {
+            "file restore" => "24h",
             "bench" | "volume verify" => "none",
             "drill" | "node update" | "node reboot" => "1h",
             _ if begins_with(&words, "backup") => "24h",

@@ -96,6 +96,7 @@ fn the_output_schemas_accept_documents_with_every_variant() {
         "drill",
         "backups",
         "backup-files",
+        "file-history",
         "backup-outcome",
         "verify",
     ] {

@@ -109,6 +109,7 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         backups::PROGRAM if world.nodes[node].files.contains_key(name) => backups::script,
         verify::PROGRAM if world.nodes[node].files.contains_key(name) => verify::program,
         image::PROGRAM if world.nodes[node].files.contains_key(name) => image::jobs::start,
+        image::history::PROGRAM if world.nodes[node].files.contains_key(name) => image::history::run,
         notify::PROGRAM if world.nodes[node].files.contains_key(name) => notify::test,
         rehearsal::PROGRAM if world.nodes[node].files.contains_key(name) => rehearsal::run,
         "query-image" => image::scripts::query,

@@ -7,6 +7,7 @@ pub(crate) mod completions;
 pub(crate) mod drill;
 pub(crate) mod explain;
 pub(crate) mod fence;
+pub(crate) mod file;
 pub(crate) mod import;
 pub(crate) mod init;
 pub(crate) mod key;

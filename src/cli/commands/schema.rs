@@ -47,6 +47,8 @@ enum SchemaFormat {
     BackupOutcome,
     /// The output of `snapshot list -o json`
     Snapshots,
+    /// The output of `file history -o json`
+    FileHistory,
     /// The output of `volume verify -o json`
     Verify,
     /// The output of `spec history -o json`
@@ -69,6 +71,7 @@ pub fn run(args: &SchemaArgs, ui: &mut Ui) -> Result<Exit, CliError> {
         SchemaFormat::BackupFiles => include_str!("../../../schemas/backup-files.json"),
         SchemaFormat::BackupOutcome => include_str!("../../../schemas/backup-outcome.json"),
         SchemaFormat::Snapshots => include_str!("../../../schemas/snapshots.json"),
+        SchemaFormat::FileHistory => include_str!("../../../schemas/file-history.json"),
         SchemaFormat::Verify => include_str!("../../../schemas/verify.json"),
         SchemaFormat::Versions => include_str!("../../../schemas/versions.json"),
     })?;

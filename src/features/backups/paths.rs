@@ -1,8 +1,9 @@
 //! Finds the places on the volumes that a user can mean with a path, such as `\\server\office\Projects`.
 
+use super::role::DatabaseBackup;
 use crate::desired::rules::services::all_resources;
 use crate::desired::{Resource, Spec};
-use crate::model::{AbsPath, SharePath, VolumeName};
+use crate::model::{AbsPath, ServiceName, SharePath, VolumeName};
 
 /// A place that a typed path can mean.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,6 +50,14 @@ pub(crate) fn is_share(spec: &Spec, volume: &VolumeName, path: &str) -> bool {
     shares(spec)
         .into_iter()
         .any(|(_, folder)| on_volume(spec, folder.as_str()).is_some_and(|it| (it.0, it.2) == (volume, path)))
+}
+
+/// The service whose database has this path in its data directory.
+pub(crate) fn database_at<'a>(spec: &'a Spec, volume: &VolumeName, path: &str) -> Option<&'a ServiceName> {
+    spec.databases::<dyn DatabaseBackup>().find_map(|(service, database)| {
+        let (mount, data) = spec.data_mount(database.data_dir())?;
+        (mount.volume == *volume && relative(data, path).is_some()).then_some(service)
+    })
 }
 
 /// The rest of `path` below `folder`.

@@ -3,7 +3,7 @@
 use jiff::{SignedDuration, Timestamp};
 use serde::Deserialize;
 
-use crate::model::{BackupCheck, Output, ReadError, RestoreTarget, StoredBackup, StoredFile};
+use crate::model::{BackupChanges, BackupCheck, Output, ReadError, RestoreTarget, StoredBackup, StoredFile};
 use crate::tools::{field, succeeded};
 
 /// The state of a backup on one node. A value is `None` if the node has printed no line for it.
@@ -127,6 +127,11 @@ pub(super) fn time(text: &str) -> Result<Timestamp, ReadError> {
     time.ok_or_else(|| ReadError::Garbled(format!("invalid time `{text}`")))
 }
 
+fn changes(text: &str) -> Option<BackupChanges> {
+    let mut counts = text.split('/').map(|it| it.parse().ok());
+    Some(BackupChanges { new: counts.next()??, changed: counts.next()??, deleted: counts.next()?? })
+}
+
 fn read_line(report: &mut NodeReport, line: &str) -> Result<(), ReadError> {
     let garbled = || ReadError::Garbled(format!("`{line}`"));
     let failure = |at, message: &str| Ok::<_, ReadError>(Some(JobNote { at: time(at)?, message: message.into() }));
@@ -152,6 +157,7 @@ fn read_line(report: &mut NodeReport, line: &str) -> Result<(), ReadError> {
                 _ => None,
             },
             gap_after: None,
+            changes: rest.get(4).and_then(|it| changes(it)),
         }),
         ["gap", label, after] => {
             let after = time(after)?;

@@ -50,6 +50,14 @@ impl<'a> BackupState<'a> {
         self.reports().find(|(_, report)| matches!(report.job, Some(JobState::Running | JobState::Done(_))))
     }
 
+    /// The node that has completed the job, and its message.
+    pub(crate) fn job_result(&self) -> Option<(NodeName, String)> {
+        self.reports().find_map(|(node, report)| match &report.job {
+            Some(JobState::Done(message)) => Some((node.clone(), message.clone())),
+            _ => None,
+        })
+    }
+
     /// The last successful verification on any node.
     pub(super) fn verified(&self) -> Option<Timestamp> {
         self.reports().filter_map(|(_, report)| report.verified).max().filter(|_| !self.is_live())

@@ -69,7 +69,7 @@ pub struct StoredBackup {
     /// The earliest time that it can restore.
     #[schemars(with = "String")]
     pub ended: Timestamp,
-    /// The size of the restored data in bytes. Null for files.
+    /// The size of the restored data in bytes. Null if the backup has not recorded it.
     pub size: Option<u64>,
     /// What is known about its contents. Null if nothing is.
     pub check: Option<BackupCheck>,
@@ -78,6 +78,20 @@ pub struct StoredBackup {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<String>")]
     pub gap_after: Option<Timestamp>,
+    /// How the files differ from those of the backup before. It is missing for a database, and if it is unknown.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub changes: Option<BackupChanges>,
+}
+
+/// The numbers of files that differ between two backups. A renamed file counts as deleted and as new.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct BackupChanges {
+    /// Only the later backup has them.
+    pub new: u64,
+    /// Their contents differ.
+    pub changed: u64,
+    /// Only the earlier backup has them.
+    pub deleted: u64,
 }
 
 /// What is known about the contents of a backup.

@@ -5,6 +5,7 @@ pub(crate) mod benchmark;
 pub(crate) mod drill;
 pub(crate) mod explanation;
 pub(crate) mod failover;
+pub(crate) mod file_history;
 pub(crate) mod history;
 pub(crate) mod import;
 pub(crate) mod outcome;

@@ -26,7 +26,9 @@ use std::collections::BTreeSet;
 use super::pacemaker::context::RunningCluster;
 use super::planner::{Assessment, Planner};
 use crate::desired::Spec;
-use crate::model::{BackupRequest, Cause, Next, Request, Roles, Rotation, SnapshotRequest, Step, StepId, Verb, Work};
+use crate::model::{
+    BackupRequest, Cause, Next, PutBackRequest, Request, Roles, Rotation, SnapshotRequest, Step, StepId, Verb, Work,
+};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 use request::RequestPlanner;
@@ -35,6 +37,7 @@ use request::RequestPlanner;
 pub(crate) struct RequestRoles {
     pub(crate) backup: fn(&BackupRequest) -> Box<dyn RequestPlanner + '_>,
     pub(crate) snapshot: fn(&SnapshotRequest) -> Box<dyn RequestPlanner + '_>,
+    pub(crate) put_back: fn(&PutBackRequest) -> Box<dyn RequestPlanner + '_>,
     pub(crate) rotate: fn(Rotation) -> Box<dyn RequestPlanner>,
     pub(crate) stop_cluster: fn(degraded: bool) -> Box<dyn RequestPlanner>,
     pub(crate) start_cluster: fn(degraded: bool) -> Box<dyn RequestPlanner>,
@@ -55,6 +58,7 @@ fn planner(request: &Request) -> Box<dyn RequestPlanner + '_> {
         Request::RecoverCluster(off) => Box::new(recover_cluster::RecoverCluster(off)),
         Request::Backup(request) => (roles.backup)(request),
         Request::Snapshot(request) => (roles.snapshot)(request),
+        Request::PutBack(request) => (roles.put_back)(request),
         Request::Rotate(keys) => (roles.rotate)(*keys),
         Request::Heal(volume) => Box::new(heal::HealVolume(volume)),
         Request::Rebalance(name) => Box::new(rebalance::RebalanceVolume { name, has_begun: false }),

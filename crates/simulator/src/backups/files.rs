@@ -16,7 +16,32 @@ fn files_below<'a>(repository: &'a RemoteRepository, path: &'a str, at: u64) -> 
     })
 }
 
+/// A simulated file never changes, so the names in a folder are its fingerprint.
+fn describe(repository: Option<&RemoteRepository>, (name, at): (String, u64), paths: &[&str]) -> Value {
+    let describe = |path: &&str| {
+        let files: Vec<_> = files_below(repository?, path, at).collect();
+        let (kind, count) = if files == [""] { ("file", None) } else { ("folder", Some(files.len())) };
+        let fingerprint = files.join("\n");
+        let found =
+            json!({"path": path, "kind": kind, "modified": 0, "size": 0, "files": count, "fingerprint": fingerprint});
+        (path.is_empty() || !files.is_empty()).then_some(found)
+    };
+    json!({"name": name, "found": paths.iter().map(describe).collect::<Vec<_>>()})
+}
+
 impl Installation<'_> {
+    pub(super) fn stored_versions(&self, paths: &[&str]) -> Result<String, String> {
+        let repository = self.open()?.ok_or("the repository does not exist")?;
+        let copies = repository.backups.iter().map(|it| describe(Some(repository), (self.label(*it), it.0), paths));
+        Ok(format!("{}\n", json!({"now": self.now(), "copies": copies.collect::<Value>()})))
+    }
+
+    pub(super) fn current_versions(&self, paths: &[&str]) -> Result<String, String> {
+        self.volume_id()?;
+        let copy = describe(self.world.backups.repositories.get(&self.location()), (String::new(), self.now()), paths);
+        Ok(format!("{}\n", json!({"now": self.now(), "copies": [copy]})))
+    }
+
     pub(super) fn search(&self, label: &str, paths: &[&str], lists: bool) -> Result<String, String> {
         let repository = self.open()?.ok_or("the repository does not exist")?;
         let last = repository.backups.iter().position(|it| self.label(*it) == label);

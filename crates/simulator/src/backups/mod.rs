@@ -29,6 +29,8 @@ pub(crate) fn script(world: &mut World, at: &NodeName, call: &Call<'_>) -> Outpu
         ["query", ref id @ ..] => Ok(backup.query(id.first().copied())),
         ["catalog"] => backup.open().map(|found| format!("now\t{}\n{}", backup.now(), backup.listing(found, 0))),
         [command @ ("find" | "list"), label, ref paths @ ..] => backup.search(label, paths, command == "list"),
+        ["versions", ref paths @ ..] => backup.stored_versions(paths),
+        ["current", ref paths @ ..] => backup.current_versions(paths),
         ["configure"] => backup.configure(),
         ["accept-keep"] => {
             backup.record("surplus", None);

@@ -3,6 +3,7 @@
 //! The databases in an image are stored with those of the volume, at the path of their outline.
 
 pub(crate) mod agent;
+pub(crate) mod history;
 pub(crate) mod jobs;
 pub(crate) mod scripts;
 mod snapshots;

@@ -8,11 +8,11 @@ use super::{StoredImage, free_bytes, has_mounted, open, write};
 use crate::program::{failed, printed, silent};
 use crate::{NodeName, Output, World};
 
-fn now(world: &World) -> i64 {
+pub(super) fn now(world: &World) -> i64 {
     (World::since_1970(world.clock_ms) / 1000).cast_signed()
 }
 
-fn name(snapshot: &StoredSnapshot) -> String {
+pub(super) fn name(snapshot: &StoredSnapshot) -> String {
     Timestamp::from_second(snapshot.taken).unwrap_or_default().strftime("%Y-%m-%dT%H.%M.%SZ").to_string()
 }
 

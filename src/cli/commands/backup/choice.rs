@@ -51,7 +51,7 @@ pub(super) fn choose(
     Ok((to, backup.ok_or_else(too_early)?))
 }
 
-pub(super) fn doubt(job: &Job<'_>, to: RestoreTarget, backup: &StoredBackup) -> Option<String> {
+pub(crate) fn doubt(job: &Job<'_>, to: RestoreTarget, backup: &StoredBackup) -> Option<String> {
     if let Some(gap) = backup.gap_after.filter(|gap| !matches!(to, RestoreTarget::Time(time) if time <= *gap)) {
         return Some(format!("the archive of backup {} has a gap after {gap}, so the restore can fail", backup.label));
     }

@@ -4,13 +4,12 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use clap_complete::engine::ArgValueCandidates;
-use jiff::tz::TimeZone;
 
-use super::choice;
 use super::options::BackupOutput;
 use super::outcome::{BackupCommand, Ending};
 use super::search::{PathMatch, PathSearch};
 use super::time::{self, TypedTime};
+use super::{choice, placement};
 use crate::cli::cluster::session::OpenCluster;
 use crate::cli::commands::completions;
 use crate::cli::{CliError, Exit, OutputFormat};
@@ -85,9 +84,7 @@ pub(super) async fn put_back(
     let (is_share, style) = (paths::is_share(command.cluster.spec(), reading.volume, &path), reading.style);
     command.name = name;
     choice::doubt(&command.job(), RestoreTarget::Latest, &stored).inspect(|doubt| command.ui.warning(doubt));
-    let began = stored.began.to_zoned(TimeZone::system());
-    // Windows allows no colon in a name.
-    let note = began.strftime("backup %Y-%m-%d %H.%M").to_string();
+    let note = placement::note("backup", stored.began);
     let task = BackupTask::PutBack { label: stored.label.clone(), path: path.clone(), note, is_share };
     let ending = command.request(task).await?;
     if ending.exit != Exit::Success || ending.plan.is_some() {
@@ -95,13 +92,7 @@ pub(super) async fn put_back(
     }
     let placed: String = serde_json::from_str(&ending.message)
         .map_err(|_| CliError::new(format!("the node has reported an unknown result: {}", ending.message)))?;
-    let on_node = |path: &str| format!("{}/{path}", command.job().mount.path);
-    let [old, new] = [&path, &placed].map(|path| style.write(path).unwrap_or_else(|| on_node(path)));
-    let source = format!("from backup {} of {}", stored.label, began.strftime("%Y-%m-%d %H:%M %Z"));
-    let message = if placed == path {
-        format!("`{old}` is back, {source}")
-    } else {
-        format!("the place of `{old}` is taken, so it is restored as `{new}`, {source}")
-    };
-    Ok(Ending { message, folder: Some(on_node(&placed)), ..ending })
+    let (root, source) = (&command.job().mount.path, format!("backup {}", stored.label));
+    let message = placement::message((&style, root), [&path, &placed], &source, stored.began);
+    Ok(Ending { message, folder: Some(format!("{root}/{placed}")), ..ending })
 }

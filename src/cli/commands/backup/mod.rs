@@ -1,10 +1,11 @@
 //! `backup`: lists, makes, verifies and restores backups.
 
-mod choice;
+pub(super) mod choice;
 mod files;
 mod names;
 mod options;
-mod outcome;
+pub(super) mod outcome;
+pub(super) mod placement;
 mod restore;
 mod search;
 pub(super) mod time;

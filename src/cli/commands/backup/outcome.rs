@@ -7,7 +7,7 @@ use crate::cli::cluster::session::{OpenCluster, random};
 use crate::cli::commands::apply::exit_for;
 use crate::cli::{CliError, Exit, Interrupt, OutputFormat};
 use crate::features::backups::Job;
-use crate::features::backups::report::{JobState, NodeReport, RestoreState};
+use crate::features::backups::report::{NodeReport, RestoreState};
 use crate::features::backups::state::BackupState;
 use crate::model::{
     BackupName, BackupOutcome, BackupRequest, BackupTask, Cause, ChangeOutcome, Next, NodeName, Observed, Plan, Query,
@@ -129,12 +129,7 @@ impl BackupCommand<'_> {
             return Ok(Ending::of_incomplete(&report));
         }
         let job = self.job();
-        let done = self.cluster.last_observed(|cx| {
-            BackupState::observed(cx, &job, Some(&id)).reports().find_map(|(node, report)| match &report.job {
-                Some(JobState::Done(message)) => Some((node.clone(), message.clone())),
-                _ => None,
-            })
-        });
+        let done = self.cluster.last_observed(|cx| BackupState::observed(cx, &job, Some(&id)).job_result());
         let (node, message) = done.unzip();
         Ok(Ending { message: message.unwrap_or_else(|| "done".to_owned()), node, ..Ending::default() })
     }
@@ -166,13 +161,24 @@ impl BackupCommand<'_> {
 }
 
 /// Reads the repository on the first node that can. The error is the reason of the last one.
-pub(super) async fn first_answer<T: Clone + Send + Sync + 'static>(
+pub(crate) async fn first_answer<T: Clone + Send + Sync + 'static>(
     cluster: &OpenCluster,
     job: &Job<'_>,
     query: &Query<T>,
 ) -> Result<T, String> {
+    let apply = cluster.arguments().suggest(Next::Apply);
+    let not_set_up = || format!("backup {} is not set up yet: run {apply}", job.name);
+    answer_of(cluster, &job.nodes, query).await.map_err(|reason| reason.unwrap_or_else(not_set_up))
+}
+
+/// The error has no reason if no node has the program yet.
+pub(crate) async fn answer_of<T: Clone + Send + Sync + 'static>(
+    cluster: &OpenCluster,
+    nodes: &[&NodeName],
+    query: &Query<T>,
+) -> Result<T, Option<String>> {
     let mut reason = None;
-    for node in &job.nodes {
+    for node in nodes {
         match cluster.query(|cx| cx.query(node, query)).await {
             Observed::Known(answer) => return Ok(T::clone(&answer)),
             Observed::Unknown(UnknownReason::Unreadable(_, text)) => {
@@ -183,6 +189,5 @@ pub(super) async fn first_answer<T: Clone + Send + Sync + 'static>(
             Observed::Pending(_) => {}
         }
     }
-    let apply = cluster.arguments().suggest(Next::Apply);
-    Err(reason.unwrap_or_else(|| format!("backup {} is not set up yet: run {apply}", job.name)))
+    Err(reason)
 }
