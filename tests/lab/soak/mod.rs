@@ -16,6 +16,7 @@ mod disks;
 mod drain;
 mod drill;
 mod failover;
+mod file_history;
 mod heal_gate;
 mod ill_nodes;
 mod images;
