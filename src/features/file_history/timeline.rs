@@ -214,7 +214,8 @@ mod tests {
                 let now = if it.current { " now" } else { "" };
                 format!("{} of {}{now}", it.to.as_deref().unwrap_or("-"), it.copies.len())
             };
-            assert_eq!(Vec::from_iter(timeline(copies, current).versions().iter().map(text)).join(", "), expected);
+            let versions: Vec<_> = timeline(copies, current).versions().iter().map(text).collect();
+            assert_eq!(versions.join(", "), expected);
         }
     }
 

@@ -115,9 +115,9 @@ fn request(
     let is_share = paths::is_share(spec, &spec.mounts[&found.mount].volume, path);
     let (path, note) = (path.to_owned(), placement::note(&copy.origin.to_string(), copy.taken));
     let CopyOrigin::Backup(backup, stored) = &copy.origin else {
-        let node = found.holder.clone().ok_or_else(|| CliError::new("no node has the snapshots"))?;
+        let holder = found.holder.clone().ok_or_else(|| CliError::new("no node has the snapshots"))?;
         let mount = found.mount.clone();
-        return Ok(Request::PutBack(PutBackRequest { id, node, mount, snapshot: name, path, note, is_share }));
+        return Ok(Request::PutBack(PutBackRequest { id, node: holder, mount, snapshot: name, path, note, is_share }));
     };
     if let Some(doubt) = Job::named(spec, backup).and_then(|job| choice::doubt(&job, RestoreTarget::Latest, stored)) {
         ui.warning(&doubt);
