@@ -5,6 +5,7 @@ use serde_json::Value;
 use crate::lab::harness::Release;
 use crate::lab::soak::office::guide::{Guide, NODES};
 
+/// Only `files` has snapshots.
 const SPEC: &str = "\
 apiVersion: bricklayer/v1
 cluster: office
@@ -20,8 +21,10 @@ fenceDevices:
     plugs: {node01: '1', node02: '2'}
 volumes:
   files: {replica: 2, bricks: [node01:/glvol00/files, node02:/glvol00/files]}
+  plain: {replica: 2, bricks: [node01:/glvol00/plain, node02:/glvol00/plain]}
 mounts:
   files: {volume: files, path: /srv/files, image: {size: 1GiB}}
+  plain: {volume: plain, path: /srv/plain, image: {size: 1GiB, filesystem: xfs}}
 accounts:
   ann: {uid: 3001}
   bob: {uid: 3002}
@@ -29,12 +32,12 @@ services:
   files:
     resources:
       - mount: files
+      - mount: plain
       - samba:
           users: {ann: {password: {file: ./password}}, bob: {password: {file: ./password}}}
           shares: {office: {path: /srv/files/office, write: [ann, bob]}}
       - ip: {address: 192.168.7.81/24}
 ";
-const WITH_XFS: &str = "{volume: plain, path: /srv/plain, image: {size: 1GiB, filesystem: xfs}}";
 const BACKUP: &str =
     "repository: {directory: /var/backups}, allowLocalRepository: true, password: {file: ./password}, verify: never";
 /// Everything about the folder that a client can notice.
@@ -105,19 +108,15 @@ impl Office {
         assert_eq!(self.sh("cd /srv/files/office/P && cat *snapshot*.txt && rm *snapshot*.txt"), "a\n");
         guide.run("file restore office/P/link/passwd").exits(1).prints("does not exist");
         guide.run("file restore /srv/files").exits(1).prints("snapshot rollback files --to 20");
+        guide.run("file history /srv/plain/a").exits(1).prints("no snapshots and no backup");
     }
 
     fn with_backups(&self) {
         let guide = &self.guide;
-        let bricks = "[node01:/glvol00/plain, node02:/glvol00/plain]";
-        guide.edit("mounts:\n", &format!("  plain: {{replica: 2, bricks: {bricks}}}\nmounts:\n  plain: {WITH_XFS}\n"));
-        guide.edit("services:\n", "services:\n  plain: {resources: [{mount: plain}]}\n");
         let both = ["files", "plain"].map(|it| format!("  nightly-{it}: {{volume: {it}, {BACKUP}}}\n")).concat();
         guide.edit("accounts:", &format!("backups:\n{both}accounts:"));
         guide.run("apply").exits(0);
-        let [node, _] = guide.active_and_standby("plain");
-        let in_plain = |command: &str| guide.lab.sh(node, &format!("cd /srv/plain && {command}"));
-        in_plain("echo a >changed && touch deleted");
+        self.sh("cd /srv/plain && echo a >changed && touch deleted");
         guide.run("backup run nightly").exits(0);
         for path in [BUDGET, "office/P"] {
             let current = self.versions(path).pop().unwrap();
@@ -129,13 +128,13 @@ impl Office {
         }
         assert_eq!(self.sizes(BUDGET), [2, 3]);
 
-        in_plain("echo bb >changed && rm deleted && touch new other");
+        self.sh("cd /srv/plain && echo bb >changed && rm deleted && touch new other");
         guide.run("backup run nightly-plain").exits(0);
         guide.run("backup list nightly-plain").exits(0).prints("3 B").prints("2 new, 1 changed, 1 deleted");
         assert_eq!(self.sizes("/srv/plain/changed"), [2, 3]);
         guide.run("file restore /srv/plain/changed").exits(0).prints("changed (backup");
         guide.run("backup restore --only /srv/plain/deleted").exits(0).prints("is back");
-        assert_eq!(in_plain("cat changed*backup*"), "a\n");
+        assert_eq!(self.sh("cat /srv/plain/changed*backup*"), "a\n");
     }
 
     fn with_faults(&self) {
