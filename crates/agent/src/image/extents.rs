@@ -4,19 +4,21 @@ use std::ffi::{CString, OsStr};
 use std::fmt::Write;
 use std::fs::{self, File};
 use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use std::{io, iter};
 
-use rustix::fs::{AtFlags, Dir, FileType, Mode, OFlags, openat, statat};
+use rustix::fs::{AtFlags, Dir, FileType, Mode, OFlags, StatxFlags, fstatfs, openat, statat, statx};
 
+use super::btrfs_extents;
 use super::places::Places;
 use crate::error::{Outcome, Result};
+use crate::layout::chunks::Chunks;
 use crate::system::calls::{self, Extent};
 use crate::system::time::seconds;
 use crate::system::{files, say};
 
+const BTRFS_MAGIC: u32 = 0x9123_683E;
 const LAST_EXTENT: u32 = 0x1;
 /// The extent has no place yet, is part of the file system's own data, or was never written.
 const WITHOUT_DATA: u32 = 0x2 | 0x200 | 0x800;
@@ -25,7 +27,8 @@ const SEARCH_LIMIT: Duration = seconds(90);
 pub struct MappedFile {
     pub path: PathBuf,
     pub size: u64,
-    pub is_regular: bool,
+    /// Whether it is a regular file whose extents have its contents as they are.
+    pub is_verbatim: bool,
     pub extents: Vec<Extent>,
 }
 
@@ -50,7 +53,10 @@ fn extents(file: &File) -> io::Result<Vec<Extent>> {
 
 /// Each name is opened relative to the descriptor of its directory, because the service can swap that for a link.
 struct Walk {
-    device: u64,
+    /// The device would not do, because each subvolume of btrfs has its own.
+    mount: u64,
+    /// Only btrfs has them.
+    chunks: Option<Chunks>,
     /// From the root down.
     folders: Vec<Folder>,
 }
@@ -73,16 +79,24 @@ impl Folder {
     }
 }
 
+fn mount_of(file: &File) -> Option<u64> {
+    Some(statx(file, c"", AtFlags::EMPTY_PATH, StatxFlags::MNT_ID).ok()?.stx_mnt_id)
+}
+
 impl Walk {
     fn visit(&mut self, path: PathBuf, file: File) -> Option<MappedFile> {
-        let status = file.metadata().ok().filter(|it| it.dev() == self.device)?;
-        let extents = extents(&file);
+        let status = file.metadata().ok().filter(|_| mount_of(&file) == Some(self.mount))?;
+        let extents = match &mut self.chunks {
+            Some(chunks) => btrfs_extents::extents(&file, chunks),
+            None => extents(&file).map(|it| (it, true)),
+        };
         if status.is_dir() {
             let names = Dir::read_from(&file).ok()?.map_while(|it| Some(it.ok()?.file_name().to_owned()));
             let unvisited = names.filter(|it| !matches!(it.as_bytes(), b"." | b"..")).collect();
             self.folders.push(Folder { path: path.clone(), file, unvisited });
         }
-        Some(MappedFile { path, size: status.len(), is_regular: status.is_file(), extents: extents.ok()? })
+        let (extents, is_verbatim) = extents.ok()?;
+        Some(MappedFile { path, size: status.len(), is_verbatim: is_verbatim && status.is_file(), extents })
     }
 
     fn next(&mut self) -> Option<MappedFile> {
@@ -101,9 +115,10 @@ impl Walk {
 
 /// All files and directories. It follows no link, enters no other mount, and skips what vanishes meanwhile.
 pub fn mapped_files(root: &Path) -> impl Iterator<Item = MappedFile> + use<> {
-    let mut walk = Walk { device: 0, folders: Vec::new() };
+    let mut walk = Walk { mount: 0, chunks: None, folders: Vec::new() };
     let top = files::open(root, OFlags::RDONLY | OFlags::DIRECTORY | OFlags::NOFOLLOW).ok().and_then(|top| {
-        walk.device = top.metadata().ok()?.dev();
+        walk.mount = mount_of(&top)?;
+        walk.chunks = (u32::try_from(fstatfs(&top).ok()?.f_type) == Ok(BTRFS_MAGIC)).then(Chunks::default);
         walk.visit(root.to_owned(), top)
     });
     top.into_iter().chain(iter::from_fn(move || walk.next()))
@@ -122,16 +137,23 @@ pub(super) fn print_files(volume: &str, groups: &[&str]) -> Result<()> {
     let groups = groups.iter().map(|it| Ok(serde_json::from_str(it)?)).collect::<Result<Vec<Vec<(u64, u64)>>>>()?;
     // A file system that has shut down must not look empty.
     fs::metadata(&root).at(&root)?;
-    let (mut found, mut is_complete, began) = (vec![Vec::new(); groups.len()], true, Instant::now());
-    for file in mapped_files(&root) {
+    let (mut found, began) = (vec![Vec::new(); groups.len()], Instant::now());
+    let has_time = |_: &MappedFile| began.elapsed() <= SEARCH_LIMIT;
+    for file in mapped_files(&root).take_while(has_time) {
         for (_, paths) in groups.iter().zip(&mut found).filter(|(ranges, _)| file.overlaps(ranges)) {
             paths.push(printable(&file.path));
         }
-        if began.elapsed() > SEARCH_LIMIT {
-            is_complete = false;
-            break;
+    }
+    // Most snapshots share a block, so one of them is enough.
+    let mut in_snapshots = mapped_files(&Places::of_service(volume).snapshots()).take_while(has_time);
+    while groups.iter().zip(&found).any(|(ranges, paths)| !ranges.is_empty() && paths.is_empty())
+        && let Some(file) = in_snapshots.next()
+    {
+        for (_, paths) in groups.iter().zip(&mut found).filter(|(ranges, it)| it.is_empty() && file.overlaps(ranges)) {
+            paths.push(printable(&file.path));
         }
     }
+    let is_complete = began.elapsed() <= SEARCH_LIMIT;
     for paths in &mut found {
         paths.sort();
     }

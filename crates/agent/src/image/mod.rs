@@ -3,6 +3,7 @@
 
 mod agent;
 pub mod btrfs;
+mod btrfs_extents;
 mod check;
 mod claim;
 mod client;

@@ -4,6 +4,7 @@
 //! for a directory, and otherwise a hard link, also to a user's symbolic link, which must never be followed.
 
 pub mod blanks;
+pub mod chunks;
 pub mod header;
 pub mod key_blocks;
 

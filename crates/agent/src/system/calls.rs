@@ -18,6 +18,7 @@ const LOOP_CTL_ADD: u32 = 0x4C80;
 const LOOP_CTL_REMOVE: u32 = 0x4C81;
 const FICLONERANGE: u32 = 0x4020_940D;
 const FS_IOC_FIEMAP: u32 = 0xC020_660B;
+const BTRFS_IOC_TREE_SEARCH: u32 = 0xD000_9411;
 const BTRFS_IOC_INO_LOOKUP: u32 = 0xD000_9412;
 const PR_SET_IO_FLUSHER: i32 = 57;
 
@@ -145,6 +146,44 @@ pub fn subvolume_id(file: &File) -> io::Result<u64> {
     // SAFETY: `struct btrfs_ioctl_ino_lookup_args` has the id, an inode, and a name of 4,080 bytes.
     unsafe { ioctl_with(file, BTRFS_IOC_INO_LOOKUP, &mut lookup) }?;
     Ok(lookup[0])
+}
+
+/// The next items of a btrfs tree with this object and type, from this offset on. Each has its offset and its contents.
+pub fn next_tree_items(file: &File, tree: u64, first: (u64, u8, u64)) -> io::Result<Vec<(u64, Vec<u8>)>> {
+    /// `struct btrfs_ioctl_search_args`. Each pair is a minimum and a maximum.
+    #[repr(C)]
+    struct Search {
+        tree: u64,
+        objects: [u64; 2],
+        offsets: [u64; 2],
+        transactions: [u64; 2],
+        kinds: [u32; 2],
+        count: u32,
+        unused: [u32; 9],
+        items: [u8; 3992],
+    }
+    const _: () = assert!(size_of::<Search>() == 4096);
+    let mut search = Search {
+        tree,
+        objects: [first.0; 2],
+        offsets: [first.2, u64::MAX],
+        transactions: [0, u64::MAX],
+        kinds: [first.1.into(); 2],
+        count: u32::MAX,
+        unused: [0; 9],
+        items: [0; 3992],
+    };
+    // SAFETY: `Search` is what the request reads and writes.
+    unsafe { ioctl_with(file, BTRFS_IOC_TREE_SEARCH, &mut search) }?;
+    let mut rest = &search.items[..];
+    let next = |_| {
+        // This is a `struct btrfs_ioctl_search_header`.
+        let (header, after) = rest.split_first_chunk::<32>()?;
+        let (item, after) = after.split_at_checked(u32::from_ne_bytes(*header.last_chunk()?) as usize)?;
+        rest = after;
+        Some((u64::from_ne_bytes(*header[16..].first_chunk()?), item.to_vec()))
+    };
+    (0..search.count).map(next).collect::<Option<_>>().ok_or_else(|| io::ErrorKind::InvalidData.into())
 }
 
 /// `struct fiemap_extent`

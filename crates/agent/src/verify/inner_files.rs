@@ -58,7 +58,7 @@ pub fn save_inner_files(
         first_shard = first_shard.or(parse_shard(&difference.path).filter(|_| !ranges.is_empty()));
     }
     let Some((image, _)) = first_shard else { return Ok(()) };
-    for file in inner_files.filter(|it| it.is_regular && it.overlaps(&ranges)) {
+    for file in inner_files.filter(|it| it.is_verbatim && it.overlaps(&ranges)) {
         let path = file.path.strip_prefix("/").unwrap_or(&file.path);
         let copies = set.with_data().map(|(_, tree)| (tree, folder.join(&tree.host).join(path))).collect();
         save_file(set, image, &file, copies)?;

@@ -16,7 +16,7 @@ use crate::verify::saving::{Space, disk_space, save_versions};
 fn mapped_file(path: &str, place: u64) -> MappedFile {
     let mut extent = Extent::default();
     (extent.place, extent.length) = (place, 12288);
-    MappedFile { path: path.into(), size: 12000, is_regular: true, extents: vec![extent] }
+    MappedFile { path: path.into(), size: 12000, is_verbatim: true, extents: vec![extent] }
 }
 
 #[test]
