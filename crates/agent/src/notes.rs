@@ -183,7 +183,7 @@ pub enum Defect {
     Other,
     /// The image lacks shards.
     Gaps,
-    /// A block that each mount of the image needs has wrong contents.
+    /// A block that each mount of the image needs has wrong contents, or another block has failed its checksum.
     Damaged,
     /// Blocks that take no write have been set aside.
     Dead,

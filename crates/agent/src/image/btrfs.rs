@@ -68,6 +68,11 @@ fn mount_subvolume(places: &Places, subvolume: &str, options: &str, path: &Path)
 
 /// The folder in /sys with the limits of its cache. btrfs does not use those of its device.
 pub fn cache_settings(device: &Path) -> Result<Option<PathBuf>> {
+    Ok(system_folder(device)?.map(|it| it.join("bdi")))
+}
+
+/// The folder of the file system in /sys. `device` has the kernel's name.
+pub fn system_folder(device: &Path) -> Result<Option<PathBuf>> {
     let has_device = |folder: &PathBuf| device.file_name().is_some_and(|it| folder.join("devices").join(it).exists());
-    Ok(files::entries("/sys/fs/btrfs")?.flatten().map(|it| it.path()).find(has_device).map(|it| it.join("bdi")))
+    Ok(files::entries("/sys/fs/btrfs")?.flatten().map(|it| it.path()).find(has_device))
 }

@@ -8,6 +8,7 @@ mod check;
 mod claim;
 mod client;
 mod copy;
+pub mod corruption;
 mod crash;
 mod create;
 pub mod extents;

@@ -13,7 +13,7 @@ use super::filesystem::{end_claim, mount_files, require_root, take_image, unmoun
 use super::io_errors::{has_failed_so_far, sync_in_the_end};
 use super::places::Places;
 use super::server::{Guard, Server};
-use super::{client, exit_with, header, loop_device, outline, record};
+use super::{client, corruption, exit_with, header, loop_device, outline, record};
 use crate::daemon::VolumeMount;
 use crate::error::{Outcome, Result, fail};
 use crate::layout::header::{Claimant, ImageState};
@@ -99,6 +99,7 @@ impl ServiceMount {
             check_before_use(places, &self.root, is_service)?;
         }
         files::make_folder(&self.root)?;
+        _ = corruption::forget_tree_errors(places);
         mount_files(places, &self.root, wsync)?;
         require_root(places, &self.root)?;
         loop_device::tune(places)?;
@@ -129,6 +130,8 @@ impl ServiceMount {
             fail!("the image was mounted on {root} without Pacemaker");
         }
         Server::kill_if_hung(&self.places);
+        // The next monitor tries again, and a restart would repair nothing.
+        _ = corruption::start_repair_if_due(&self.places);
         if has_failed_so_far(&self.places)? {
             fail!("the file system on {root} has had an I/O error");
         }

@@ -19,7 +19,7 @@ use crate::system::files::{self, PAGE};
 const REGULAR_BLOCKS: usize = 50;
 /// The magic number and the place of the checksum, for each sector after the first one of an allocation group.
 const GROUP_HEADERS: [(&[u8], usize); 3] = [(b"XAGF", 216), (b"XAGI", 312), (b"XAFL", 32)];
-const CRC32C: Crc<u32> = Crc::<u32>::new(&CRC_32_ISCSI);
+pub(super) const CRC32C: Crc<u32> = Crc::<u32>::new(&CRC_32_ISCSI);
 
 #[derive(Clone, Debug)]
 pub struct KeyBlock {

@@ -4,6 +4,7 @@
 //! for a directory, and otherwise a hard link, also to a user's symbolic link, which must never be followed.
 
 pub mod blanks;
+pub mod checksums;
 pub mod chunks;
 pub mod header;
 pub mod key_blocks;
@@ -41,6 +42,8 @@ pub const KEPT_BLOCKS: &str = ".glusterfs/bricklayer-kept";
 pub const ID_KEY: &str = "trusted.gfid";
 /// The mark of a file that is being changed.
 pub const DIRTY_KEY: &str = "trusted.afr.dirty";
+/// A repair sets it on the root of a brick that had a block with a wrong checksum. The lockstep daemon reports and removes it.
+pub const DAMAGE_KEY: &str = "trusted.bricklayer.damaged";
 
 pub fn read_graph(volume: &str) -> Result<Graph> {
     read_graph_at(&volfile::path_of(volume))

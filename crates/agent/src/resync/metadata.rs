@@ -4,10 +4,17 @@ use brick::{Attributes, Brick, Fields, File};
 use uuid::Uuid;
 
 use crate::error::Result;
+use crate::layout::DAMAGE_KEY;
 
 /// The attributes that each brick keeps for itself.
-const LOCAL_ATTRIBUTES: [&[u8]; 5] =
-    [b"trusted.afr.", b"trusted.bit-rot.", b"trusted.pgfid.", b"trusted.SGI_", b"security.selinux"];
+const LOCAL_ATTRIBUTES: [&[u8]; 6] = [
+    b"trusted.afr.",
+    b"trusted.bit-rot.",
+    b"trusted.pgfid.",
+    b"trusted.SGI_",
+    b"security.selinux",
+    DAMAGE_KEY.as_bytes(),
+];
 
 pub fn is_shared(key: &[u8]) -> bool {
     let is_usage = key.starts_with(b"trusted.glusterfs.quota.") && !key.starts_with(b"trusted.glusterfs.quota.limit");

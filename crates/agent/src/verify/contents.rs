@@ -14,7 +14,7 @@ use crate::error::{Outcome, Result};
 use crate::system::files::{self, PAGE};
 
 /// Direct I/O passes on the disk's own error instead of `EIO`.
-const DISK_ERRORS: &[Errno] = &[Errno::IO, Errno::NODATA, Errno::REMOTEIO, Errno::ILSEQ, Errno::TIMEDOUT];
+pub const DISK_ERRORS: &[Errno] = &[Errno::IO, Errno::NODATA, Errno::REMOTEIO, Errno::ILSEQ, Errno::TIMEDOUT];
 /// Less than a block, so each bad sector is part of a failed read in the brick's log.
 const ERROR_STEP: u64 = 64 << 10;
 /// The lookup of a file of at most this size brings its contents.

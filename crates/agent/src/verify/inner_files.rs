@@ -1,5 +1,6 @@
 //! Relates the shards of an image to the files inside it, and saves each replica's version of such a file.
 
+use std::fmt::Display;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
@@ -18,12 +19,16 @@ use crate::layout::{FOLDER, SHARD_BYTES, SHARDS};
 use crate::system::files;
 
 /// The id of the sharded file, and the number of the shard.
-fn parse_shard(path: &Names) -> Option<(&str, u64)> {
+pub fn parse_shard(path: &Names) -> Option<(&str, u64)> {
     let [folder, name] = &path.0[..] else { return None };
     let (id, number) = str::from_utf8(name).ok()?.split_once('.')?;
     let is_id = !id.is_empty() && id.bytes().all(|it| matches!(it, b'-' | b'0'..=b'9' | b'a'..=b'f'));
     let is_shard = folder == SHARDS.as_bytes() && is_id && number.bytes().all(|it| it.is_ascii_digit());
     Some((id, number.parse().ok().filter(|_| is_shard)?))
+}
+
+pub fn shard_path(image: impl Display, number: u64) -> Names {
+    Names::parse(&format!("{SHARDS}/{image}.{number}"))
 }
 
 /// The places in the image's file system, which begins with shard 1.
@@ -40,7 +45,7 @@ pub fn image_ranges(set: &ReplicaSet, difference: &Mismatch) -> Result<Vec<(u64,
 
 /// Reads within one shard. Returns `None` if the replica lacks it, or cannot read it.
 fn read_image(tree: &Tree, image: &str, place: u64, length: u64) -> Result<Option<Vec<u8>>> {
-    let shard = Names::parse(&format!("{SHARDS}/{image}.{}", place / SHARD_BYTES + 1));
+    let shard = shard_path(image, place / SHARD_BYTES + 1);
     let Some(found) = tree.find(&shard)? else { return Ok(None) };
     read_block(&*tree.replica, found.entry.id, place % SHARD_BYTES, length)
 }

@@ -15,7 +15,7 @@ use super::inner_files::{image_ranges, save_inner_files};
 use super::mismatch::{Mismatch, groups};
 use super::names::Names;
 use super::pace::{Clock, Pace};
-use super::repair::{UnrepairedFile, blame, remove_names, repairable, unreadable_on_source};
+use super::repair::{UnrepairedFile, blame, remove_names, repair_blocks, repairable, unreadable_on_source};
 use super::request::{Action, Authority, Request};
 use super::saving::{disk_space, save_versions};
 use super::set::ReplicaSet;
@@ -172,16 +172,21 @@ impl<'a> Job<'a> {
         }
         examine_all(set, &mut found.differences)?;
         let mut skipped = unreadable_on_source(set, &found.differences, source.at);
-        if self.select(found, source, &skipped).is_empty() {
+        let has_checksums = found.differences.iter().any(|it| !it.evidence.failed_checksums.is_empty());
+        if self.select(found, source, &skipped).is_empty() && !has_checksums {
             return Ok(());
         }
         let folder = self.begin_saving(parent)?;
         skipped.extend(save_versions(set, found, &folder.join(format!("set{number}")), Some(source.at), disk_space)?);
         files::sync_file_system(&folder)?;
         say!("saved all readable versions of {} files in {}", found.different, folder.display());
-        let differences = self.select(found, source, &skipped);
         self.volume.require_settled(&set.trees)?;
         self.enter(Phase::Healing)?;
+        if has_checksums {
+            repair_blocks(set, &mut found.differences)?;
+            self.volume.require_settled(&set.trees)?;
+        }
+        let differences = self.select(found, source, &skipped);
         remove_names(set, &differences, source.at)?;
         blame(set, &differences, source.at)?;
         self.volume.await_heal(&set.trees)
@@ -223,7 +228,10 @@ fn list(set: &ReplicaSet, differences: &mut [Mismatch], listed: &mut Vec<ListedD
         if listed.len() < MOST_LISTED {
             difference.evidence = examine(set, difference, set.compares_contents)?;
             let intact = set.hosts(difference.evidence.intact.iter().copied());
-            listed.push(ListedDifference { nodes, path, kind, intact, image_ranges: image_ranges(set, difference)? });
+            let failed = difference.evidence.failed_checksums.iter();
+            let failed_checksums = failed.map(|(at, count)| (set.trees[*at].host.clone(), *count)).collect();
+            let image_ranges = image_ranges(set, difference)?;
+            listed.push(ListedDifference { nodes, path, kind, intact, image_ranges, failed_checksums });
         }
     }
     Ok(())
@@ -244,6 +252,6 @@ fn outside_bricks(folder: &Path) -> Result<PathBuf> {
     Ok(parent)
 }
 
-fn now(format: &str) -> String {
+pub fn now(format: &str) -> String {
     Timestamp::from_second(unix_time().cast_signed()).unwrap_or_default().strftime(format).to_string()
 }

@@ -108,6 +108,8 @@ pub struct Evidence {
     pub ranges: Vec<(u64, u64)>,
     /// What each replica has in the whole file.
     pub versions: Values,
+    /// For each replica, how many of its blocks fail their checksum although another replica's version passes.
+    pub failed_checksums: BTreeMap<usize, usize>,
 }
 
 impl Mismatch {

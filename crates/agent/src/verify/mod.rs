@@ -1,9 +1,11 @@
 //! Compares and repairs the replicas of a volume (`docs/verify.md`). `src/features/verify/README.md` describes the
 //! command line, and the systemd units that run jobs.
 
+mod checksums;
 mod comparison;
 mod contents;
 mod evidence;
+mod failed_reads;
 mod inner_files;
 mod job;
 mod mismatch;
@@ -30,6 +32,7 @@ use self::request::{Request, USAGE};
 use self::store::{Folders, Progress, read_json};
 use self::volume::GlusterVolume;
 use crate::error::{Result, fail};
+use crate::image::corruption;
 use crate::system::commands::PROGRAMS;
 use crate::system::{files, units};
 
@@ -43,6 +46,7 @@ pub fn main(arguments: &[&str]) -> Result<()> {
             Job::new(&GlusterVolume(volume), &folders, &Request::parse(rest)?, Arc::new(RealClock)).run()
         }
         ["schedule", volume, period, offset, rate] => timer::install(&folders, volume, [period, offset, rate]),
+        [corruption::REPAIR_COMMAND, volume] => failed_reads::repair(volume),
         ["tick", ..] => tick(&folders),
         _ => fail!("{USAGE}"),
     }

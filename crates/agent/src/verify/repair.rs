@@ -4,6 +4,8 @@ use std::collections::{BTreeSet, HashSet};
 
 use brick::Counters;
 
+use super::checksums::Shard;
+use super::evidence::examine;
 use super::mismatch::{Kind, Mismatch, Value, Values, groups, ids, shared_id};
 use super::names::Names;
 use super::request::Authority;
@@ -25,7 +27,7 @@ pub struct UnrepairedFile {
 
 fn is_outvoted(difference: &Mismatch, source: usize) -> bool {
     let intact = &difference.evidence.intact;
-    if !intact.is_empty() && !intact.contains(&source) {
+    if difference.evidence.failed_checksums.contains_key(&source) || (!intact.is_empty() && !intact.contains(&source)) {
         return true;
     }
     let values = if difference.kind == Kind::Unreadable { &difference.digests } else { &difference.values };
@@ -60,6 +62,21 @@ pub fn unreadable_on_source(set: &ReplicaSet, differences: &[Mismatch], source: 
         readers: set.hosts(it.replicas_with(&Value::HasReadError(false))),
     };
     differences.iter().filter(|it| it.values.get(&source) == Some(&Value::HasReadError(true))).map(unrepaired).collect()
+}
+
+/// Repairs single blocks in any direction, which a heal cannot do. Only the differences that remain stay in the list.
+pub fn repair_blocks(set: &ReplicaSet, differences: &mut Vec<Mismatch>) -> Result<()> {
+    for mut difference in std::mem::take(differences) {
+        if !difference.evidence.failed_checksums.is_empty() {
+            Shard::at(set, &difference.path)?.map(|it| it.repair()).transpose()?;
+            difference.evidence = examine(set, &difference, true)?;
+            if difference.kind == Kind::Contents && difference.evidence.ranges.is_empty() {
+                continue;
+            }
+        }
+        differences.push(difference);
+    }
+    Ok(())
 }
 
 /// A heal copies from any replica that is not blamed, so this includes those that differ only in a later block.

@@ -1,10 +1,12 @@
 //! The requests that a job sends to one brick. They bypass all caches of a client, and heal nothing.
 
-use brick::{Attributes, Brick, Counters, Name, Seek};
+use brick::{Attributes, Brick, Counters, Name, ROOT, Seek};
 use rustix::fs::FileType;
 use uuid::Uuid;
 
 use crate::error::{Result, fail};
+use crate::layout::DAMAGE_KEY;
+use crate::system::time::unix_time;
 
 const COMPARED_ATTRIBUTES: [&[u8]; 2] = [b"user.", b"system.posix_acl_"];
 const MARKS: &[u8] = b"trusted.afr.";
@@ -41,6 +43,11 @@ pub struct Found {
 
 pub type Listing<'a> = Box<dyn Iterator<Item = Result<Vec<u8>>> + 'a>;
 
+/// A lock that ends when it is dropped.
+pub trait Held {}
+
+impl<T> Held for T {}
+
 /// [`Brick`] describes the requests. The tests have replicas in memory.
 pub trait Replica: Send {
     /// The same replica, for another thread.
@@ -48,7 +55,13 @@ pub trait Replica: Send {
     fn find(&self, name: &Name, most_bytes: u64) -> Result<Option<Found>>;
     fn names(&self, directory: Uuid) -> Result<Listing<'_>>;
     fn read(&self, file: Uuid, offset: u64, length: usize) -> Result<Vec<u8>>;
+    fn read_disk(&self, file: Uuid, offset: u64, length: usize) -> Result<Vec<u8>>;
     fn has_data(&self, file: Uuid, offset: u64, data: &[u8]) -> Result<bool>;
+    fn lock_data(&self, file: Uuid, domain: &str) -> Result<Box<dyn Held + '_>>;
+    fn write(&self, file: Uuid, offset: u64, data: &[u8]) -> Result<()>;
+    fn sync(&self, file: Uuid) -> Result<()>;
+    /// Sets [`DAMAGE_KEY`].
+    fn note_damage(&self) -> Result<()>;
     fn seek(&self, file: Uuid, offset: u64, what: Seek) -> Result<u64>;
     fn read_link(&self, file: Uuid) -> Result<Vec<u8>>;
     fn unlink(&self, name: &Name) -> Result<()>;
@@ -94,6 +107,26 @@ impl Replica for Brick {
 
     fn has_data(&self, file: Uuid, offset: u64, data: &[u8]) -> Result<bool> {
         Ok(Brick::has_data(self, file, offset, data)?)
+    }
+
+    fn read_disk(&self, file: Uuid, offset: u64, length: usize) -> Result<Vec<u8>> {
+        Ok(Brick::read_disk(self, file, offset, length)?)
+    }
+
+    fn lock_data(&self, file: Uuid, domain: &str) -> Result<Box<dyn Held + '_>> {
+        Ok(Box::new(Brick::lock_data(self, file, domain)?))
+    }
+
+    fn write(&self, file: Uuid, offset: u64, data: &[u8]) -> Result<()> {
+        Ok(Brick::write(self, file, offset, data)?)
+    }
+
+    fn sync(&self, file: Uuid) -> Result<()> {
+        Ok(Brick::sync(self, file).map(drop)?)
+    }
+
+    fn note_damage(&self) -> Result<()> {
+        Ok(self.set_attribute(ROOT, DAMAGE_KEY.as_bytes(), unix_time().to_string().as_bytes())?)
     }
 
     fn seek(&self, file: Uuid, offset: u64, what: Seek) -> Result<u64> {

@@ -1,6 +1,6 @@
 //! The files in which a job records its progress and its result. `query-verify` and the alerts read them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -81,6 +81,9 @@ pub struct ListedDifference {
     pub kind: Kind,
     pub intact: Vec<String>,
     pub image_ranges: Vec<(u64, u64)>,
+    /// The number of blocks for each host.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub failed_checksums: BTreeMap<String, usize>,
 }
 
 #[derive(Clone, Copy, Default, Serialize)]

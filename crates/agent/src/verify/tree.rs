@@ -38,6 +38,8 @@ pub struct Tree {
     pub host: String,
     /// The attribute by which the other replicas blame this one.
     pub blame_key: String,
+    /// The domain in which the clients lock a file.
+    pub lock_domain: String,
     /// False for an arbiter.
     pub has_data: bool,
     pub replica: Box<dyn Replica>,
@@ -45,8 +47,8 @@ pub struct Tree {
 
 impl Clone for Tree {
     fn clone(&self) -> Self {
-        let (host, blame_key) = (self.host.clone(), self.blame_key.clone());
-        Self { host, blame_key, has_data: self.has_data, replica: self.replica.duplicate() }
+        let (host, blame_key, lock_domain) = (self.host.clone(), self.blame_key.clone(), self.lock_domain.clone());
+        Self { host, blame_key, lock_domain, has_data: self.has_data, replica: self.replica.duplicate() }
     }
 }
 

@@ -68,6 +68,7 @@ pub fn trees_of(graph: &Graph) -> Vec<Vec<Tree>> {
             Tree {
                 host: client.host().to_owned(),
                 blame_key: brick.blame_key(),
+                lock_domain: set.replicate.name.clone(),
                 has_data: !is_arbiter,
                 replica: Box::new(brick),
             }

@@ -2,6 +2,7 @@
 #![allow(clippy::disallowed_methods, clippy::print_stdout, clippy::unwrap_used)] // tests run programs
 
 mod bad_sectors;
+mod checksums;
 mod harness;
 mod image_changes;
 mod image_commands;

@@ -22,7 +22,7 @@ pub fn with_btrfs() -> Pair {
 }
 
 #[track_caller]
-fn in_service(pair: &Pair, script: &str) -> String {
+pub fn in_service(pair: &Pair, script: &str) -> String {
     pair.sh(&format!("{SERVICE}\n{script}"))
 }
 

@@ -24,7 +24,7 @@ fn differences(pair: &Pair, depth: &str) -> Vec<String> {
 }
 
 /// Runs a repair, and the resync with which the daemon answers its marks.
-fn repair_with_resync(pair: &Pair, arguments: &str) {
+pub fn repair_with_resync(pair: &Pair, arguments: &str) {
     thread::scope(|scope| {
         let repair = scope.spawn(|| pair.sh(&format!("verify full {arguments}")));
         while pair.sh("marks node01").is_empty() {

@@ -2,13 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
-use rustix::fs::{FallocateFlags, OFlags, fallocate, statvfs};
+use rustix::fs::{FallocateFlags, OFlags, fallocate, removexattr, statvfs};
 use serde::{Deserialize, Serialize};
 
 use super::logs;
 use crate::error::Result;
-use crate::layout::{blanks, read_graph};
-use crate::notes::{Note, Notes};
+use crate::layout::{DAMAGE_KEY, blanks, read_graph};
+use crate::notes::{Defect, Note, Notes};
 use crate::resync::{self, Replica, gaps, marks};
 use crate::system::files;
 
@@ -26,6 +26,7 @@ impl Chores {
     pub fn run(&self, volume: &str, bricks: &[PathBuf], notes: &Notes) {
         for root in bricks {
             _ = keep_ballast(root);
+            _ = report_repaired_blocks(root, notes);
             if self.reserves_logs {
                 _ = reserve_log(root);
             }
@@ -48,6 +49,15 @@ impl Chores {
         }
         Ok(())
     }
+}
+
+/// The node that repairs a block by its checksum need not be the one whose disk has damaged it.
+fn report_repaired_blocks(root: &Path, notes: &Notes) -> Result<()> {
+    if files::attribute(root, DAMAGE_KEY)?.is_some() {
+        notes.defects().add(Defect::Damaged)?;
+        removexattr(root, DAMAGE_KEY)?;
+    }
+    Ok(())
 }
 
 /// Keeps a little space on the brick for the day it fills up.

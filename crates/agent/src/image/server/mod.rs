@@ -166,7 +166,8 @@ pub fn serve(volume: &str, image: &str, guard: Guard, run: &str) -> Result<()> {
     let ([closer, releaser, lister], listener) = ([(); 3].map(|()| Arc::clone(&shards)), socket::listen(&places.run)?);
     thread::spawn(move || closer.keep_closing());
     thread::spawn(move || releaser.keep_releasing());
-    thread::spawn(move || socket::keep_answering(&listener, |shard| lister.changes_of(shard)));
+    let answer = move |it: &str| if it == socket::READS { Some(lister.take_reads()) } else { lister.changes_of(it) };
+    thread::spawn(move || socket::keep_answering(&listener, answer));
 
     let commits = Commits::for_volume(&files::read_text(volfile::path_of(volume).with_file_name("info")));
     let mut config = Config::default();

@@ -1,6 +1,6 @@
 //! Lets other processes ask the server which blocks of a shard it has changed. Any answer also shows that it is alive.
 //!
-//! A question is the name of the shard, and its answer is JSON.
+//! A question is the name of the shard, or [`READS`]. Its answer is JSON.
 
 use std::fs::{self, File, Permissions};
 use std::io::{self, Read, Write};
@@ -17,6 +17,9 @@ use crate::system::files;
 use crate::system::time::seconds;
 
 const NAME: &str = "socket";
+/// Asks for the shards that the server has read since this question was last asked, from the latest on. Each range has
+/// the number of one shard.
+pub const READS: &str = "reads";
 /// An answer needs no brick and no disk.
 const LONGEST_ANSWER: Duration = seconds(15);
 

@@ -13,7 +13,7 @@ use uuid::Uuid;
 use crate::error::{Kind, Result};
 use crate::system::files::{PAGE, length};
 use crate::verify::names::Names;
-use crate::verify::replica::{Entry, Found, Listing, Replica};
+use crate::verify::replica::{Entry, Found, Held, Listing, Replica};
 
 pub struct Inode {
     pub entry: Entry,
@@ -74,6 +74,9 @@ pub struct Disk {
     pub failed_reads: Vec<u64>,
     pub sent_bytes: usize,
     pub can_seek: bool,
+    /// The last change of a client that has the lock.
+    pub before_lock: Option<Box<dyn FnOnce() + Send>>,
+    pub has_noted_damage: bool,
 }
 
 impl Disk {
@@ -155,7 +158,15 @@ pub struct Memory(Arc<Mutex<Disk>>);
 impl Memory {
     pub fn new() -> Self {
         let inodes = [(ROOT, Inode::new(ROOT, FileType::Directory))].into();
-        let disk = Disk { inodes, read_error: Errno::IO, failed_reads: Vec::new(), sent_bytes: 0, can_seek: true };
+        let disk = Disk {
+            inodes,
+            read_error: Errno::IO,
+            failed_reads: Vec::new(),
+            sent_bytes: 0,
+            can_seek: true,
+            before_lock: None,
+            has_noted_damage: false,
+        };
         Self(Arc::new(Mutex::new(disk)))
     }
 
@@ -198,6 +209,28 @@ impl Replica for Memory {
 
     fn has_data(&self, file: Uuid, offset: u64, data: &[u8]) -> Result<bool> {
         Ok(self.disk().inode(file)?.read(offset, data.len()).ok_or(Errno::IO)? == data)
+    }
+
+    fn read_disk(&self, file: Uuid, offset: u64, length: usize) -> Result<Vec<u8>> {
+        self.read(file, offset, length)
+    }
+
+    fn lock_data(&self, _: Uuid, _: &str) -> Result<Box<dyn Held + '_>> {
+        let change = self.disk().before_lock.take();
+        Ok(Box::new(change.map(|it| it())))
+    }
+
+    fn write(&self, file: Uuid, offset: u64, data: &[u8]) -> Result<()> {
+        self.disk().inode(file).map(|it| it.write_at(offset, data))
+    }
+
+    fn sync(&self, _: Uuid) -> Result<()> {
+        Ok(())
+    }
+
+    fn note_damage(&self) -> Result<()> {
+        self.disk().has_noted_damage = true;
+        Ok(())
     }
 
     fn seek(&self, file: Uuid, offset: u64, what: Seek) -> Result<u64> {

@@ -1,5 +1,6 @@
 //! Tests the comparison, the saving of versions and the repair on replicas in memory.
 
+mod checksums;
 mod comparison;
 mod memory;
 mod repair;
@@ -88,6 +89,7 @@ impl Replicas {
         let tree = |(host, replica): (&str, &Memory)| Tree {
             host: host.to_owned(),
             blame_key: host.to_owned(),
+            lock_domain: String::new(),
             has_data: true,
             replica: Box::new(replica.clone()),
         };

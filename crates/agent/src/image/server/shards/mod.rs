@@ -4,9 +4,11 @@
 
 mod release;
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::mem;
+use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
@@ -71,16 +73,19 @@ pub struct Shards {
     has_lost_writes: AtomicBool,
     changes: Mutex<Changes>,
     discards: Mutex<Discards>,
+    /// When each shard was last read. A block that has failed its checksum is in one of them.
+    reads: Mutex<BTreeMap<u64, Instant>>,
 }
 
 impl Shards {
     pub fn new(settings: Settings, changes: Changes) -> Self {
-        let (table, written, flushing, has_lost_writes, discards) = Default::default();
-        Self { settings, table, written, flushing, has_lost_writes, changes: Mutex::new(changes), discards }
+        let (table, written, flushing, has_lost_writes, discards, reads) = Default::default();
+        Self { settings, table, written, flushing, has_lost_writes, changes: Mutex::new(changes), discards, reads }
     }
 
     pub fn read(&self, transfers: &mut Transfers, offset: u64, data: &mut [u8]) -> Result<()> {
         Piece::all(offset, data.len()).try_for_each(|(Piece { shard, bytes }, part)| {
+            self.reads.lock().insert(shard, Instant::now());
             self.with_file(shard, |_, file| Ok(transfers.read_exact_at(file, &mut data[part.clone()], bytes.start)?))
         })
     }
@@ -114,6 +119,12 @@ impl Shards {
         // No request gets past these, so a deadlock leaves the question without an answer.
         let (_table, changes) = (self.table.lock(), self.changes.lock());
         changes.of(name.strip_prefix(&self.settings.prefix)?.parse().ok()?)
+    }
+
+    pub fn take_reads(&self) -> Vec<Range<u64>> {
+        let mut reads = Vec::from_iter(mem::take(&mut *self.reads.lock()));
+        reads.sort_by_key(|it| Reverse(it.1));
+        reads.into_iter().map(|(shard, _)| shard..shard + 1).collect()
     }
 
     /// Covers each write that has returned.
