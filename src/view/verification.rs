@@ -15,6 +15,10 @@ pub fn report(VerifyReport { volume, saved, verification, .. }: &VerifyReport, s
         // A paragraph would merge the spaces in a name.
         page.line(2, &[(Paint::Strong, &clean(&difference.path))]);
         page.paragraph(4, 4, &[(Paint::Plain, &describe(difference))]);
+        for (node, blocks) in &difference.failed_checksums {
+            let text = format!("{node} has {} with a wrong checksum", count(*blocks, "block"));
+            page.paragraph(4, 4, &[(Paint::Plain, &text)]);
+        }
         list_image_files(&mut page, difference);
     }
     if *different > differences.len() {
@@ -39,7 +43,10 @@ fn list_image_files(page: &mut WrappedText, difference: &ReplicaDifference) {
     let text = match difference.image_files.as_deref() {
         _ if difference.image_ranges.is_empty() => return,
         None => "in the image; the file is unknown, because the image is not mounted or has too many files",
-        Some([]) => "in the image, but in no file: in free space, or in the file system's own data",
+        Some([]) => {
+            "in the image, but in no file's blocks: in unused space, or in the file system's own data, where btrfs \
+             also keeps files of up to 2 KiB"
+        }
         Some(files) => {
             for file in files.iter().take(MOST_FILES) {
                 page.line(4, &[(Paint::Plain, "in "), (Paint::Strong, &clean(file))]);

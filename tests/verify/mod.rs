@@ -113,6 +113,19 @@ fn a_result_names_the_nodes_with_read_errors() {
 }
 
 #[test]
+fn failed_checksums_on_all_nodes_are_shown_and_repaired_without_a_chosen_node() {
+    let cluster = VerifiedCluster::deploy(&POOL.replace(", KEYS", ""));
+    let result = r#"{"formatVersion": 1, "ended": "2026-01-01T00:00:00Z", "contents": true, "entries": 1, "bytes": 1,
+        "busy": 0, "different": 1, "differences": [{"path": "/f", "kind": "contents", "nodes": [["a"], ["b"], ["c"]],
+        "failedChecksums": {"a": 1, "b": 2, "c": 1}}]}"#
+        .replace('\n', "");
+    cluster.world(|world| world.node_mut(&"a".into()).put("/var/lib/bricklayer/verify/v/result", &result, "600"));
+    cluster.run("volume verify v --last", 2, "a has 1 block with a wrong checksum b has 2 blocks with a wrong");
+    cluster.run("volume verify v --last", 2, "volume verify v --repair");
+    cluster.run("volume verify v --repair", 0, "repairing the replicas from a");
+}
+
+#[test]
 fn a_schedule_runs_on_the_nodes_and_leaves_nothing_behind() {
     let cluster = VerifiedCluster::deploy(&POOL.replace("KEYS", "arbiter: 1, verify: {schedule: hourly, rate: 1GB}"));
     cluster.run("simulate pass 6m", 0, "");

@@ -75,10 +75,15 @@ impl VerifyState {
             groups.flatten().chain(&mut result.unreadable)
         });
         let of_job = state.job.iter_mut().flat_map(|job| &mut job.unreadable);
+        let node_of = |host: &String| {
+            cx.spec.nodes.keys().find(|node| cx.spec.is_called(node, host)).map_or(host.clone(), ToString::to_string)
+        };
         for host in of_result.chain(of_job) {
-            if let Some(node) = cx.spec.nodes.keys().find(|node| cx.spec.is_called(node, host)) {
-                *host = node.to_string();
-            }
+            *host = node_of(host);
+        }
+        for difference in state.result.iter_mut().flatten().flat_map(|it| &mut it.differences) {
+            let by_node = difference.failed_checksums.iter().map(|(host, blocks)| (node_of(host), *blocks));
+            difference.failed_checksums = by_node.collect();
         }
         Ok(state)
     }

@@ -1,5 +1,7 @@
 //! The output of `volume verify`.
 
+use std::collections::BTreeMap;
+
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -55,16 +57,29 @@ pub struct ReplicaDifference {
     /// The nodes, in groups that agree. For `missing` and `extraLink`, the first group has the name. For
     /// `unreadable`, the first group cannot read the file.
     pub nodes: Vec<Vec<String>>,
-    /// The nodes whose version is known to be right: most replicas agree with it, or the others cannot be read.
-    /// Absent if there are none.
+    /// The nodes whose version is known to be right: it passes the checksums of btrfs, most replicas agree with it, or
+    /// the others cannot be read. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub intact: Vec<String>,
+    /// For a shard of an image with btrfs, how many blocks fail their checksum on each node, and pass it on another.
+    /// Absent if there are none.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub failed_checksums: BTreeMap<String, usize>,
     /// For a shard of an image, the first byte and the end of each range of its file system that differs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub image_ranges: Vec<[u64; 2]>,
     /// The files of the image in these ranges. Only `volume verify` looks for them, and only in a mounted image.
+    /// If no file in use is there, it is a file in a snapshot.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub image_files: Option<Vec<String>>,
+}
+
+impl ReplicaDifference {
+    /// Whether a repair can change it without `--from`.
+    #[must_use]
+    pub fn has_evidence(&self) -> bool {
+        !self.intact.is_empty() || !self.failed_checksums.is_empty()
+    }
 }
 
 /// How replicas differ.

@@ -118,7 +118,7 @@ impl VerifyCommand<'_> {
             return Ok(declined(ui));
         }
         let known = state.result.iter().flatten().flat_map(|it| &it.differences);
-        let has_work = known.clone().any(|it| args.save || (args.repair && !it.intact.is_empty()));
+        let has_work = known.clone().any(|it| args.save || (args.repair && it.has_evidence()));
         if !args.last && !has_work && chosen.is_none() {
             let Some(fresh) = self.job(ui, node, &[]).await? else {
                 return self.timed_out(ui, &format!("the comparison continues on {node}"), " --last");
@@ -167,7 +167,9 @@ impl VerifyCommand<'_> {
             return Ok(task("save", (node, differences.into_iter().map(|it| it.path).collect())));
         }
         let intact: Vec<&String> = differences.iter().flat_map(|it| &it.intact).collect();
-        match intact.iter().rev().max_by_key(|node| intact.iter().filter(|other| other == node).count()) {
+        let most_intact = intact.iter().rev().max_by_key(|node| intact.iter().filter(|other| other == node).count());
+        // Any node with data can repair the blocks that have checksums.
+        match most_intact.copied().or(differences.iter().flat_map(|it| it.failed_checksums.keys()).next()) {
             Some(node) if self.args.repair => Ok(task("repair", self.cluster.query(|cx| self.source(cx, node)).await?)),
             _ => Ok(None),
         }
@@ -211,7 +213,7 @@ impl VerifyCommand<'_> {
     fn hint(&self, differences: &[ReplicaDifference], job: Option<&VerifyJob>) -> String {
         let is_lost = |it: &&ReplicaDifference| it.kind == ReplicaDifferenceKind::Unreadable && it.nodes.len() == 1;
         let skipped = job.and_then(|it| it.skipped.as_ref());
-        if skipped.is_none() && differences.iter().any(|it| !it.intact.is_empty()) {
+        if skipped.is_none() && differences.iter().any(ReplicaDifference::has_evidence) {
             return format!("to repair the files whose right version is known, run {}", self.again(" --repair"));
         }
         if let Some(lost) = differences.iter().find(is_lost).filter(|_| differences.iter().all(|it| is_lost(&it))) {
