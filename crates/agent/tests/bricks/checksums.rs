@@ -31,7 +31,7 @@ const HELPERS: &str = r#"
     are_equal() { diff -r /srv/node0[12]/brick/.shard >/dev/null; }
     read_disk() { dd if="/mnt/files/$1" iflag=nocache count=0 status=none; cat "/mnt/files/$1"; }
     await_repair() { flock $run/block-repair.lock true; }
-    noted() { for node in node01 node02; do getfattr -n trusted.bricklayer.damaged /srv/$node/brick &>/dev/null && echo $node; done; :; }
+    noted() { getfattr --absolute-names -m trusted.bricklayer.damaged /srv/node0?/brick | grep -o 'node0.'; }
 "#;
 
 #[track_caller]
@@ -100,7 +100,8 @@ mod soak {
         let pair = with_btrfs();
         // The files fill several leaves. The old leaf of the checksums is a lost write: its own checksum is valid.
         let script = "move_chunks; for name in {1..400}; do echo >/mnt/files/$name; done; fill 60M filler
-            find_root csum; dd if=/srv/node01/brick/$shard of=/run/old iflag=skip_bytes skip=$offset bs=16K count=1 status=none
+            find_root csum
+            dd if=/srv/node01/brick/$shard of=/run/old iflag=skip_bytes skip=$offset bs=16K count=1 status=none
             lines file 64K; find_text 'text of file'; echo $shard $offset >/run/data; cd /; image agent stop
             cat /srv/node01/brick/.shard/*.{?,??} >/run/device
             ln -sf /run/device /dev/bricklayer/data

@@ -83,3 +83,24 @@ fn reserve_log(root: &Path) -> Result<()> {
     let log = files::open(Path::new(logs::FOLDER).join(name), OFlags::WRONLY)?;
     Ok(fallocate(&log, FallocateFlags::KEEP_SIZE, log.metadata()?.len(), 4 << 20)?)
 }
+
+#[cfg(test)]
+mod tests {
+    use rustix::fs::{XattrFlags, setxattr};
+
+    use super::*;
+
+    #[test]
+    #[ignore = "needs root"]
+    fn a_repaired_block_becomes_a_defect_of_the_disk_once() {
+        let folder = tempfile::tempdir().unwrap();
+        let (root, notes) = (folder.path(), Notes(folder.path().to_owned()));
+        files::make_folder(notes.defects().0).unwrap();
+        setxattr(root, DAMAGE_KEY, b"1", XattrFlags::empty()).unwrap();
+        for expected in [vec![Defect::Damaged], vec![]] {
+            report_repaired_blocks(root, &notes).unwrap();
+            assert_eq!(Vec::from_iter(notes.defects().new_ones()), expected);
+            notes.defects().remove(Defect::Damaged).unwrap();
+        }
+    }
+}
