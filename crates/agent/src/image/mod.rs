@@ -3,10 +3,12 @@
 
 mod agent;
 pub mod btrfs;
+mod btrfs_extents;
 mod check;
 mod claim;
 mod client;
 mod copy;
+pub mod corruption;
 mod crash;
 mod create;
 pub mod extents;

@@ -2,13 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
-use rustix::fs::{FallocateFlags, OFlags, fallocate, statvfs};
+use rustix::fs::{FallocateFlags, OFlags, fallocate, removexattr, statvfs};
 use serde::{Deserialize, Serialize};
 
 use super::logs;
 use crate::error::Result;
-use crate::layout::{blanks, read_graph};
-use crate::notes::{Note, Notes};
+use crate::layout::{DAMAGE_KEY, blanks, read_graph};
+use crate::notes::{Defect, Note, Notes};
 use crate::resync::{self, Replica, gaps, marks};
 use crate::system::files;
 
@@ -26,6 +26,7 @@ impl Chores {
     pub fn run(&self, volume: &str, bricks: &[PathBuf], notes: &Notes) {
         for root in bricks {
             _ = keep_ballast(root);
+            _ = report_repaired_blocks(root, notes);
             if self.reserves_logs {
                 _ = reserve_log(root);
             }
@@ -50,6 +51,15 @@ impl Chores {
     }
 }
 
+/// The node that repairs a block by its checksum need not be the one whose disk has damaged it.
+fn report_repaired_blocks(root: &Path, notes: &Notes) -> Result<()> {
+    if files::attribute(root, DAMAGE_KEY)?.is_some() {
+        notes.defects().add(Defect::Damaged)?;
+        removexattr(root, DAMAGE_KEY)?;
+    }
+    Ok(())
+}
+
 /// Keeps a little space on the brick for the day it fills up.
 ///
 /// A brick refuses writes below 1 % of free space, but checks that only every 5 s. If a program takes the last block
@@ -72,4 +82,25 @@ fn reserve_log(root: &Path) -> Result<()> {
     let name = format!("{}.log", root.display()).trim_start_matches('/').replace('/', "-");
     let log = files::open(Path::new(logs::FOLDER).join(name), OFlags::WRONLY)?;
     Ok(fallocate(&log, FallocateFlags::KEEP_SIZE, log.metadata()?.len(), 4 << 20)?)
+}
+
+#[cfg(test)]
+mod tests {
+    use rustix::fs::{XattrFlags, setxattr};
+
+    use super::*;
+
+    #[test]
+    #[ignore = "needs root"]
+    fn a_repaired_block_becomes_a_defect_of_the_disk_once() {
+        let folder = tempfile::tempdir().unwrap();
+        let (root, notes) = (folder.path(), Notes(folder.path().to_owned()));
+        files::make_folder(notes.defects().0).unwrap();
+        setxattr(root, DAMAGE_KEY, b"1", XattrFlags::empty()).unwrap();
+        for expected in [vec![Defect::Damaged], vec![]] {
+            report_repaired_blocks(root, &notes).unwrap();
+            assert_eq!(Vec::from_iter(notes.defects().new_ones()), expected);
+            notes.defects().remove(Defect::Damaged).unwrap();
+        }
+    }
 }
