@@ -1,5 +1,6 @@
 //! Tests backups on real nodes with real SSH and S3 servers. `tests/soak/backups` runs them.
 
+mod append_only;
 mod changes;
 mod contents;
 mod damage;

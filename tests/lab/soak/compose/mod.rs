@@ -160,7 +160,7 @@ impl Shop {
         );
     }
 
-    fn update(&self) {
+    fn update(&self, way_back: &str) {
         let (guide, lab) = (&self.guide, &self.guide.lab);
         self.set_version("missing/");
         guide.run("apply").exits(1);
@@ -173,7 +173,7 @@ impl Shop {
         self.get("192.168.7.83/motto.txt").prints("night");
 
         self.set_version("broken");
-        guide.run("apply --allow disruptive").exits(3).prints("fatal: cannot log in with ***").prints("to go back");
+        guide.run("apply --allow disruptive").exits(3).prints("fatal: cannot log in with ***").prints(way_back);
         guide.run("status").exits(2).prints("web has exited with 3");
         self.set_version("2");
         guide.run("apply --allow disruptive").exits(0);
@@ -190,7 +190,7 @@ impl Shop {
         assert_eq!(self.active(), node);
     }
 
-    /// The sector is below a table of the database, on the node that runs the shop.
+    /// The sector is below a table of the database, on the node that runs the shop. Only XFS writes to it again.
     fn lose_sector(&self) {
         let (lab, node) = (&self.guide.lab, self.active());
         let sql = |text| self.exec("worker", &format!("psql -qAtc \"{text}\""));
@@ -218,6 +218,7 @@ fn run_all(release: Release, storage: &str) {
     let shop = Shop::new(guide, &(backups + PDU));
     let (guide, lab) = (&shop.guide, &shop.guide.lab);
     guide.edit("1GiB", storage);
+    let has_snapshots = !storage.contains("xfs");
     lab.run_for_all("faulty").exits(0);
     for node in NODES {
         lab.sh(node, UFW);
@@ -228,15 +229,17 @@ fn run_all(release: Release, storage: &str) {
     let starts = || lab.sh(active, "podman inspect --format '{{.State.StartedAt}}' $(podman ps --quiet) | sort");
     let before = starts();
     guide.run("backup run nightly-shop").exits(0);
-    assert_eq!(starts(), before, "the backup has restarted a container");
+    assert_eq!(starts() == before, has_snapshots, "a backup stops the containers only without snapshots");
     shop.check_isolation();
     let mut saved = shop.order_during(|| {
-        shop.update();
+        shop.update(if has_snapshots { "snapshot rollback" } else { "to go back" });
         shop.damage();
         guide.run("backup run nightly-shop").exits(0);
         lab.run(&["registry", "off"]).exits(0);
         guide.cause_failures("shop", || shop.await_orders());
-        shop.lose_sector();
+        if !has_snapshots {
+            shop.lose_sector();
+        }
     });
     saved.extend(shop.order());
     shop.assert_has(&saved);
@@ -260,5 +263,5 @@ fn on_debian_12_a_shop_loses_no_order_in_updates_failovers_and_a_restore() {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn on_debian_13_a_shop_loses_no_order_in_updates_failovers_and_a_restore() {
-    run_all(Release::Trixie, "1GiB");
+    run_all(Release::Trixie, "{size: 1GiB, filesystem: xfs}");
 }
