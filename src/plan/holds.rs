@@ -2,19 +2,12 @@
 
 use crate::model::{BackupName, Blocked, Cause, Next};
 use crate::observed::PlanContext;
-use crate::observed::pacemaker::PacemakerState;
 use crate::tools::pacemaker::{Cib, Hold, HoldReason};
 
 /// The hold that keeps a change with the reason `own` from stopping `service`. Holds never overlap: one change would
 /// unmount the volume, or start the service, in the middle of the other.
 pub(crate) fn other_than(cx: &PlanContext<'_>, cib: &Cib, service: &str, own: HoldReason) -> Option<Blocked> {
     Hold::all(cib, service).find(|hold| hold.reason != own).map(|hold| explain(cx, service, hold))
-}
-
-/// The hold of an unfinished restore. The files of the service, and their latest snapshots, can be incomplete then.
-pub(crate) fn of_restore(cx: &PlanContext<'_>, service: &str) -> Option<Blocked> {
-    let seen = PacemakerState::observed(cx);
-    Hold::find(&seen.known()?.cib, service, HoldReason::Restore).map(|hold| explain(cx, service, hold))
 }
 
 /// Says what has stopped the service, and how to end that.

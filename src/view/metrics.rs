@@ -44,21 +44,21 @@ pub struct Metrics<'a> {
 pub struct ClusterMetrics<'a> {
     pub cluster: &'a ClusterName,
     /// The last observed status and pending changes. `None` until the cluster was observed.
-    pub observed: Option<&'a Snapshot>,
+    pub observed: Option<&'a ClusterSample>,
     /// The reconcile counters of `bricklayer watch`. `None` for `status -o prometheus`.
     pub reconciles: Option<&'a Reconciles>,
 }
 
 /// The status of a cluster and its pending changes at the last plan, for metrics and the status page.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Snapshot {
+pub struct ClusterSample {
     pub status: Status,
     pub pending: PendingChanges,
     /// The pending steps that the status page lists. Blocked ones come first, because they need a user.
     pub first_steps: Vec<PlannedStep>,
 }
 
-impl Snapshot {
+impl ClusterSample {
     #[must_use]
     pub fn new(status: Status, plan: &Plan) -> Self {
         let Tally { runs: ready, waits: waiting, blocked, .. } = Tally::of(plan);
@@ -161,10 +161,11 @@ impl<'a> Families<'a> {
         let help = "Steps that the last plan contains. The state is ready, waiting or blocked";
         self.of_clusters("pending_changes", help, |metrics| {
             // While rgmanager runs the cluster, bricklayer cannot change it, so the number of steps is unknown.
-            let is_planned = |it: &&Snapshot| it.status.manager.as_ref().is_none_or(|manager| !manager.rgmanager);
-            let states = metrics.observed.filter(is_planned).into_iter().flat_map(|Snapshot { pending, .. }| {
-                [("ready", pending.ready), ("waiting", pending.waiting), ("blocked", pending.blocked)]
-            });
+            let is_planned = |it: &&ClusterSample| it.status.manager.as_ref().is_none_or(|manager| !manager.rgmanager);
+            let states =
+                metrics.observed.filter(is_planned).into_iter().flat_map(|ClusterSample { pending, .. }| {
+                    [("ready", pending.ready), ("waiting", pending.waiting), ("blocked", pending.blocked)]
+                });
             states.map(|(state, count)| sample([("state", &state)], count as u64))
         });
         self.of_status("cluster_health", "The health of the cluster. Only the current status has a sample", |status| {
@@ -444,7 +445,7 @@ mod tests {
     use crate::view::status::tests::degraded;
 
     fn text_of(status: Status) -> String {
-        let snapshot = Snapshot::new(status, &plan_with_every_step_type());
+        let snapshot = ClusterSample::new(status, &plan_with_every_step_type());
         let cluster = &snapshot.status.cluster;
         let cluster = ClusterMetrics { cluster, observed: Some(&snapshot), reconciles: None };
         text(&Metrics { clusters: vec![cluster], ..Metrics::default() })

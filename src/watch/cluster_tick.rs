@@ -16,7 +16,7 @@ use crate::desired::Spec;
 use crate::model::RunEvent;
 use crate::run::cluster::{ApplyRun, Cluster};
 use crate::run::deadline::TimeLimit;
-use crate::view::metrics::{Changes, Snapshot};
+use crate::view::metrics::{Changes, ClusterSample};
 use crate::view::plan_text;
 
 /// How long a reconcile pass may wait in total while it has no step to run. This is long enough for a daemon to start,
@@ -147,7 +147,7 @@ async fn dry_run(
         () = stopped(&mut stop) => return Tick::without_observation(TickResult::Interrupted),
     };
     write(&log.planned(&plan), &name);
-    let observed = Some(Snapshot::new(cluster.take_status(), &plan));
+    let observed = Some(ClusterSample::new(cluster.take_status(), &plan));
     Tick { result: TickResult::of_dry_run(&plan), observed, changes: Changes::default(), history: None }
 }
 
@@ -196,7 +196,7 @@ async fn apply(
     if *stop.borrow() && !is_postponed {
         return Ok(Tick { result: TickResult::Interrupted, observed: None, changes, history: None });
     }
-    let observed = Some(Snapshot::new(cluster.take_status(), &report.left));
+    let observed = Some(ClusterSample::new(cluster.take_status(), &report.left));
     let result = if is_postponed { POSTPONED } else { TickResult::of(&report) };
     Ok(Tick { result, observed, changes, history: None })
 }

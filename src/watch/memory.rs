@@ -5,14 +5,14 @@ use jiff::Timestamp;
 use super::state_changes::{HookInput, KnownState};
 use super::tick_pauses::TickResult;
 use crate::model::History;
-use crate::view::metrics::{Changes, Reconciles, Snapshot};
+use crate::view::metrics::{Changes, ClusterSample, Reconciles};
 use crate::view::status_page::HealCounts;
 
 /// The outcome of one tick, a reconcile pass of `watch` over one cluster.
 pub struct Tick {
     pub result: TickResult,
     /// The cluster's state after a reconcile pass of `watch`. `None` if the pass failed to start or was interrupted.
-    pub observed: Option<Snapshot>,
+    pub observed: Option<ClusterSample>,
     pub changes: Changes,
     /// The past outages, if the cluster has just recovered from one.
     pub history: Option<History>,
@@ -28,7 +28,7 @@ impl Tick {
 #[derive(Debug, Default)]
 pub struct Record {
     /// The last observed status and pending changes. `None` at first, and after a reconcile pass that failed to start.
-    pub observed: Option<Snapshot>,
+    pub observed: Option<ClusterSample>,
     pub reconciles: Reconciles,
     pub heal_counts: HealCounts,
     pub history: Option<History>,

@@ -26,6 +26,7 @@ const CHANGE_NO_CLUSTER: &[&str] = &[
     "backup list",
     "backup files",
     "file history",
+    "snapshot list",
     "key issue",
     "runbook",
     "spec history",
@@ -40,7 +41,9 @@ const CHANGE_NO_CLUSTER: &[&str] = &[
 
 /// `watch` never ends, and `bench` needs real nodes. `tests/watch.rs` and `tests/lab/soak/bench.rs` run them.
 /// `spec restore` changes only local files, which `controls.rs` checks. `tests/backups.rs` has the files for `file restore`.
-const TESTED_ELSEWHERE: &[&str] = &["watch", "bench", "spec restore", "file restore"];
+/// `src/simulation/failover/snapshots.rs` has the snapshots to release and to remove.
+const TESTED_ELSEWHERE: &[&str] =
+    &["watch", "bench", "spec restore", "file restore", "snapshot release", "snapshot remove"];
 
 const RESTORE: &str = "backup restore nightly --to latest --allow destructive";
 const BESIDE: &str = "backup restore nightly --to latest --beside";
@@ -88,6 +91,8 @@ const CASES: &[Case] = &[
     (RESTORE, "backup-outcome", |_| ()),
     (BESIDE, "backup-outcome", |_| ()),
     ("backup clean nightly", "backup-outcome", |it| it.prepare(&[BESIDE])),
+    ("snapshot take files", "outcome", Folder::add_snapshots),
+    ("snapshot rollback files --to latest", "outcome", Folder::add_snapshots),
     ("key rotate certificates", "outcome", |_| ()),
     ("key rotate authority", "outcome", |_| ()),
     ("key rotate corosync", "outcome", |_| ()),
@@ -126,6 +131,11 @@ impl Folder {
     fn add_wide_volume(&self) {
         let bricks = "node01:/b/1/brick, node02:/b/1/brick, node01:/b/2/brick, node02:/b/2/brick";
         self.edit("\nvolumes:", &format!("\nvolumes:\n  wide: {{replica: 2, lockstep: false, bricks: [{bricks}]}}"));
+        self.prepare(&["apply --yes"]);
+    }
+
+    fn add_snapshots(&self) {
+        self.edit("\nservices:", "\nservices:\n  files: {storage: {size: 1GiB, snapshots: true}}");
         self.prepare(&["apply --yes"]);
     }
 
@@ -192,6 +202,7 @@ fn long_commands_keep_their_longer_time_limits() {
             "file restore" => "24h",
             "bench" | "volume verify" => "none",
             "drill" | "node update" | "node reboot" => "1h",
+            _ if begins_with(&words, "snapshot") => "1h",
             _ if begins_with(&words, "backup") => "24h",
             _ => "10m",
         };

@@ -12,7 +12,7 @@ use crate::cli::{CliError, Exit, GlobalOptions, OutputFormat};
 use crate::model::{Allow, Health};
 use crate::run::cluster::Cluster;
 use crate::view::json::Document;
-use crate::view::metrics::{self, ClusterMetrics, Metrics, Snapshot};
+use crate::view::metrics::{self, ClusterMetrics, ClusterSample, Metrics};
 use crate::view::{Ui, outage_history, status, status_summary};
 
 /// How long `--watch` waits between two updates.
@@ -97,15 +97,15 @@ async fn print_metrics(args: &StatusArgs, ui: &mut Ui, global: &GlobalOptions) -
     };
     let exit = for_each_cluster(ui, &args.path, global, read, async |_, cluster| {
         let plan = cluster.plan(&Allow::default()).await;
-        let snapshot = Snapshot::new(cluster.take_status(), &plan);
-        let exit = exit_for(snapshot.status.health);
-        clusters.push(snapshot);
+        let sample = ClusterSample::new(cluster.take_status(), &plan);
+        let exit = exit_for(sample.status.health);
+        clusters.push(sample);
         Ok(exit)
     })
     .await?;
-    let clusters = clusters.iter().map(|snapshot: &Snapshot| {
-        let cluster = &snapshot.status.cluster;
-        ClusterMetrics { cluster, observed: Some(snapshot), reconciles: None }
+    let clusters = clusters.iter().map(|sample: &ClusterSample| {
+        let cluster = &sample.status.cluster;
+        ClusterMetrics { cluster, observed: Some(sample), reconciles: None }
     });
     ui.data(&metrics::text(&Metrics {
         specs: specs.iter().map(|(file, is_valid)| (file.as_path(), *is_valid)).collect(),

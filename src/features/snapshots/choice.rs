@@ -2,11 +2,12 @@
 
 use std::borrow::Cow;
 
+use crate::desired::database::DatabaseFiles;
 use crate::desired::rules::services::all_resources;
 use crate::desired::sections::snapshots::ImageFilesystem::{self, Btrfs, Xfs};
 use crate::desired::{Mount, Resource, Spec};
 use crate::features::images::state::ImageMount;
-use crate::model::{Blocked, Cause, Findings, MountName, SpecPath};
+use crate::model::{Blocked, Cause, Findings, MountName, NodeName, SpecPath};
 use crate::observed::PlanContext;
 use crate::tools::node::Family;
 
@@ -25,7 +26,7 @@ fn preferred(spec: &Spec, name: &MountName, mount: &Mount) -> ImageFilesystem {
     let owner = spec.services.values().find(|it| it.mounts(&spec.mounts).any(|(listed, _)| listed == name));
     let has = |is_meant: fn(&Resource) -> bool| owner.is_some_and(|it| it.resources.iter().any(is_meant));
     let gains = has(|it| matches!(it, Resource::Samba(_) | Resource::Container(_) | Resource::Compose(_)));
-    let loses = has(|it| matches!(it, Resource::Postgresql(_) | Resource::Mariadb(_))) || is_exported(spec, mount);
+    let loses = has(|it| it.as_database::<dyn DatabaseFiles>().is_some()) || is_exported(spec, mount);
     image.chosen_filesystem().unwrap_or(if gains && !loses { Btrfs } else { Xfs })
 }
 
@@ -57,7 +58,7 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
 /// The Red Hat family has no btrfs.
 fn node_without_btrfs<'a>(cx: &PlanContext<'a>) -> Option<&'a str> {
     let lacks = |node: &_| cx.node_facts(node).known().is_some_and(|it| it.family == Family::RedHat);
-    cx.spec.nodes.keys().find(|node| lacks(node)).map(|it| it.as_str())
+    cx.spec.nodes.keys().find(|node| lacks(node)).map(NodeName::as_str)
 }
 
 /// An image keeps the file system that it has, unless the spec names another one.

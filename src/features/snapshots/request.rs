@@ -5,13 +5,16 @@ use crate::desired::Spec;
 use crate::desired::sections::snapshots::ImageFilesystem;
 use crate::features::images::state::ImageMount;
 use crate::model::{
-    Condition, MountName, NodeName, Observed, Place, Sentence, SnapshotRequest, SnapshotTask, Step, Subject,
+    Blocked, Condition, MountName, NodeName, Observed, Place, Sentence, SnapshotRequest, SnapshotTask, Step, Subject,
     SubjectKind, SubjectState, Verb,
 };
 use crate::observed::PlanContext;
+use crate::observed::pacemaker::PacemakerState;
+use crate::plan::holds;
 use crate::plan::planner::Assessment;
 use crate::plan::requests::needs::Need;
 use crate::plan::requests::request::{RequestPlanner, unknown};
+use crate::tools::pacemaker::{Hold, HoldReason};
 
 pub(crate) struct UseSnapshots<'a>(pub(crate) &'a SnapshotRequest);
 
@@ -75,4 +78,10 @@ pub(crate) fn list(cx: &PlanContext<'_>, mount: &MountName) -> Result<SnapshotRe
 pub(crate) fn lacks_snapshots(cx: &PlanContext<'_>, mount: &MountName) -> bool {
     let image = ImageMount::all(cx).into_iter().find(|it| it.name == mount);
     image.is_none_or(|it| it.filesystem() == Some(ImageFilesystem::Xfs))
+}
+
+/// The files of the service, and their latest snapshots, can be incomplete while a restore holds it.
+pub(crate) fn unfinished_restore(cx: &PlanContext<'_>, service: &str) -> Option<Blocked> {
+    let seen = PacemakerState::observed(cx);
+    Hold::find(&seen.known()?.cib, service, HoldReason::Restore).map(|hold| holds::explain(cx, service, hold))
 }

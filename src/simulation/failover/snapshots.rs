@@ -25,7 +25,12 @@ fn request(cluster: &Cluster, task: SnapshotTask) -> Verdict {
 #[test]
 fn shares_and_containers_get_snapshots_unless_a_database_or_an_export_is_beside_them() {
     let has = |text: &str| {
-        crate::spec::from_bytes("a.yaml", text.into()).spec.unwrap().mounts.values().any(|it| it.has_snapshots())
+        crate::spec::from_bytes("a.yaml", text.into())
+            .spec
+            .unwrap()
+            .mounts
+            .values()
+            .any(crate::desired::Mount::has_snapshots)
     };
     for (name, expected) in
         [("samba", true), ("container", true), ("postgresql", false), ("mariadb", false), ("nfs", false)]
@@ -48,7 +53,7 @@ fn a_held_snapshot_is_a_problem_and_fewer_snapshots_need_consent() {
     let mut cluster = Cluster::deployed(&share(""));
     assert_eq!((request(&cluster, SnapshotTask::Take), count(&cluster)), (Verdict::UpToDate, Some(2)));
     cluster.change_nodes(|it| {
-        it.directory_mut("/data1/files").unwrap().image.as_mut().unwrap().snapshots[0].is_held = true
+        it.directory_mut("/data1/files").unwrap().image.as_mut().unwrap().snapshots[0].is_held = true;
     });
     assert_shows(&cluster.status_text(), &["degraded", "snapshot rollback files --to 20", "snapshot release files"]);
     assert_eq!(

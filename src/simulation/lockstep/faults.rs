@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::model::{Risk, ServicePhase};
-use crate::view::metrics::{self, ClusterMetrics, Metrics, Snapshot};
+use crate::view::metrics::{self, ClusterMetrics, ClusterSample, Metrics};
 
 /// The node that runs the service, and the other one.
 pub(super) fn roles(sim: &Simulated) -> (&'static str, &'static str) {
@@ -48,8 +48,8 @@ fn the_service_fails_over_and_the_lost_replica_is_resynced_when_it_returns() {
     assert_eq!((roles(&sim).0, current(&alone)), (standby, vec![standby]));
     assert_reason(&alone, &format!("only the replica of volume data00 on {standby} is current since 2026-01-01 00:0"));
     assert_reason(&alone, "so service service01 runs on one replica");
-    let snapshot = Snapshot::new(alone, &plan(&sim, &spec, None));
-    let clusters = vec![ClusterMetrics { cluster: &spec.cluster, observed: Some(&snapshot), reconciles: None }];
+    let sample = ClusterSample::new(alone, &plan(&sim, &spec, None));
+    let clusters = vec![ClusterMetrics { cluster: &spec.cluster, observed: Some(&sample), reconciles: None }];
     let text = metrics::text(&Metrics { clusters, ..Metrics::default() });
     for expected in [format!("node=\"{active}\"}} 0"), format!("node=\"{standby}\"}} 1")] {
         let is_sample = |line: &str| line.starts_with("bricklayer_replica_current{") && line.ends_with(&expected);

@@ -3,7 +3,7 @@
 use super::faults::{outdate_standby, roles};
 use super::*;
 use crate::run::deadline::TimeLimit;
-use crate::view::metrics::{self, ClusterMetrics, Metrics, Snapshot};
+use crate::view::metrics::{self, ClusterMetrics, ClusterSample, Metrics};
 
 /// Much less than the resync takes.
 const LIMIT: Duration = Duration::from_secs(15);
@@ -30,8 +30,8 @@ fn status_and_metrics_predict_the_end_of_the_phase() {
     let (percent, left) = (phase.percent.unwrap(), phase.seconds_left.unwrap());
 
     during.volumes[0].lockstep.as_mut().unwrap().resync.as_mut().unwrap().full_because = Some("\"new\"".to_owned());
-    let snapshot = Snapshot::new(during, &plan(&sim, &spec, None));
-    let clusters = vec![ClusterMetrics { cluster: &spec.cluster, observed: Some(&snapshot), reconciles: None }];
+    let sample = ClusterSample::new(during, &plan(&sim, &spec, None));
+    let clusters = vec![ClusterMetrics { cluster: &spec.cluster, observed: Some(&sample), reconciles: None }];
     let text = metrics::text(&Metrics { clusters, ..Metrics::default() });
     for (name, end) in [
         ("info", r#"phase="healing",full_because="\"new\""} 1"#.to_owned()),

@@ -8,7 +8,7 @@ use super::{ClusterView, StatusPage, recent_outages, topology};
 use crate::model::{
     BackupStatus, DrillOutcome, DrillStatus, FailoverStatus, NodeFailure, PlannedStep, Status, StepState, Work,
 };
-use crate::view::metrics::Snapshot;
+use crate::view::metrics::ClusterSample;
 use crate::view::{count, drill};
 
 #[must_use]
@@ -32,7 +32,7 @@ pub fn cluster(cluster: &ClusterView<'_>, now: Timestamp) -> StatusPage {
         let text = html! { (widgets::invalid_spec(file)) ". Its last valid version remains in use." };
         page.add("specs", "callout warn", &text);
     }
-    let Some(observed @ Snapshot { status, .. }) = cluster.observed else { return page };
+    let Some(observed @ ClusterSample { status, .. }) = cluster.observed else { return page };
     page.add("nodes", "plain", &topology::nodes(status));
     if let Some(manager) = status.manager.as_ref().filter(|manager| !manager.failover.is_empty()) {
         page.add("failover", "card", &failover(&manager.failover));
@@ -160,7 +160,7 @@ fn backups(backups: &[BackupStatus]) -> Markup {
     }
 }
 
-fn pending_changes(observed: &Snapshot) -> Markup {
+fn pending_changes(observed: &ClusterSample) -> Markup {
     let more = observed.pending.total() - observed.first_steps.len();
     html! {
         h2 { "Pending changes" }

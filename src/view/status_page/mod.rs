@@ -20,7 +20,7 @@ pub use cluster_page::{cluster, not_watched};
 pub use fleet::fleet;
 pub use heal_chart::HealCounts;
 
-use super::metrics::{Reconciles, Snapshot};
+use super::metrics::{ClusterSample, Reconciles};
 use crate::model::{ClusterName, History, NodeName};
 
 /// The files that every page loads: path, content type and content.
@@ -41,7 +41,7 @@ pub struct ClusterView<'a> {
     pub invalid_spec: Option<&'a Path>,
     /// The last observed status and pending changes. `None` before the first reconcile, and after one that could not
     /// observe the nodes.
-    pub observed: Option<&'a Snapshot>,
+    pub observed: Option<&'a ClusterSample>,
     pub reconciles: &'a Reconciles,
     pub heal_counts: &'a HealCounts,
     /// The past outages from the nodes' logs. `None` until `watch` has seen the cluster recover from one.

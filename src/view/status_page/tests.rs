@@ -19,7 +19,7 @@ fn status(name: &str, health: Health) -> Status {
 
 fn render(statuses: &[Status], page: impl Fn(Vec<ClusterView<'_>>) -> StatusPage) -> StatusPage {
     let snapshots: Vec<_> =
-        statuses.iter().map(|status| Snapshot::new(status.clone(), &plan_with_every_step_type())).collect();
+        statuses.iter().map(|status| ClusterSample::new(status.clone(), &plan_with_every_step_type())).collect();
     let (reconciles, heal_counts) = (&Reconciles::default(), &HealCounts::default());
     let views = snapshots.iter().map(|snapshot| ClusterView {
         name: &snapshot.status.cluster,

@@ -12,8 +12,8 @@ use crate::cli::cluster::outcome::{print_actions, print_result};
 use crate::cli::cluster::request::run_request;
 use crate::cli::cluster::session::OpenCluster;
 use crate::cli::{CliError, Exit, Interrupt};
+use crate::features::snapshots::request::unfinished_restore;
 use crate::model::{Blocked, Next, Report, Request, Snapshot, SnapshotReason, SnapshotTask, Verdict, human_size};
-use crate::plan::holds;
 use crate::run::cluster::Cluster;
 use crate::view::Ui;
 
@@ -46,7 +46,7 @@ pub(super) async fn run(
     cluster: &mut OpenCluster,
 ) -> Result<Exit, CliError> {
     let (options, SnapshotTarget { service, mount }) = (&args.options, target);
-    if let Some(Blocked { because, hint, .. }) = cluster.query(|cx| holds::of_restore(cx, service.as_str())).await {
+    if let Some(Blocked { because, hint, .. }) = cluster.query(|cx| unfinished_restore(cx, service.as_str())).await {
         return Err(hint.into_iter().fold(CliError::new(because), CliError::hint));
     }
     let snapshot = target.chosen(cluster, &target.list(cluster).await?, &args.to)?;

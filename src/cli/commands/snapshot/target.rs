@@ -33,7 +33,7 @@ impl SnapshotTarget {
             meant.retain(|(name, _)| *name == service);
         }
         let have =
-            cluster.query(|cx| Vec::from_iter(meant.iter().filter(|(_, mount)| !request::lacks_snapshots(cx, mount))));
+            cluster.query(|cx| meant.iter().filter(|it| !request::lacks_snapshots(cx, it.1)).collect::<Vec<_>>());
         match have.await[..] {
             [(service, mount)] => Ok(Self { service: (*service).clone(), mount: (*mount).clone() }),
             [] => Err(CliError::new(format!("{typed} has no snapshots, because its files are not on btrfs"))
