@@ -73,7 +73,8 @@ impl<'a> VolumeSources<'a> {
     }
 
     async fn scan_backups(&self, job: &Job<'_>, paths: &[&str], scan: &mut VolumeScan) -> Result<(), String> {
-        let backups = first_answer(self.cluster, job, &backups::program::catalog(job.name)).await?.backups;
+        let catalog = first_answer(self.cluster, job, &backups::program::catalog(job.name)).await?;
+        let backups = catalog.has_repository.then_some(catalog.backups).ok_or("no node can open its repository")?;
         if !backups.is_empty() {
             scan.add(first_answer(self.cluster, job, &program::in_backups(job.name, paths)).await?, |copy| {
                 let stored = backups.iter().find(|it| it.label == copy.name)?;

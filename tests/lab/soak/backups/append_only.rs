@@ -43,7 +43,7 @@ fn the_key_of_the_nodes_cannot_erase_a_bucket_with_versions() {
     }
 
     admin(&from_manual("sh").replace("2030-01-31T14:00:00Z", &before)).exits(0);
-    admin("sed -i s/backups/recovered/ policy.json; mc admin policy create owner nodes policy.json").exits(0);
+    admin("sed -i s/backups/recovered/g policy.json; mc admin policy create owner nodes policy.json").exits(0);
     for _ in ["nightly", "files"] {
         cluster.edit("bucket: backups", "bucket: recovered");
     }
