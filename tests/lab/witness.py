@@ -70,8 +70,8 @@ def fsync(path: Path) -> None:
 class Files:
     """Runs operations on HOME/tree."""
 
-    def __init__(self, home: Path) -> None:
-        self.root = home / "tree"
+    def __init__(self, home: Path, *, is_btrfs: bool = False) -> None:
+        self.root, self.is_btrfs = home / "tree", is_btrfs
         self.descriptors: dict[int, int] = {}
         self.mappings: dict[int, int] = {}
 
@@ -148,8 +148,15 @@ class Files:
             fsync(path.parent)
         elif stat.S_ISREG(path.lstat().st_mode):
             fsync(path)
-        else:
+        elif not self.is_btrfs:
             self.sync_journal()
+        # btrfs has no journal in the order of the changes. Its fsync covers only that file or directory.
+        elif path.is_symlink():
+            with opened(self.root) as descriptor:
+                if LIBC.syncfs(descriptor):
+                    raise OSError(ctypes.get_errno(), "syncfs failed")
+        else:
+            fsync(path)
 
     def sync_journal(self) -> None:
         """A symlink has no fsync, and a brick ignores that of a directory. Syncing a later change covers both."""
@@ -187,7 +194,7 @@ def is_running(program: str) -> bool:
 
 def serve(mount: str, program: str) -> None:
     """Answers calls of `Files` on a node. It ends with the service's program, so that it does not delay an unmount."""
-    files = Files(Path(mount, "witness"))
+    files = Files(Path(mount, "witness"), is_btrfs=f" {mount} btrfs " in Path("/proc/mounts").read_text())
     with contextlib.ExitStack() as stack:
         for line in sys.stdin:
             if program and not is_running(program):

@@ -116,9 +116,11 @@ mod soak {
     #[test]
     #[ignore = "needs root and GlusterFS, see README.md"]
     fn steady_changes_push_old_snapshots_out_and_never_fill_the_storage() {
+        // The writer waits for the keeper, because the spare room of this small image lasts only for seconds.
         let script = "fill 20M {1..8}; snapshots release
-            for round in {1..16}; do head -c 25M /dev/urandom >/mnt/files/hot; snapshots take manual >/dev/null; sleep 3; done
-            for _ in {1..10}; do head -c 10M /dev/urandom >>/mnt/files/more; sleep 2; done
+            has_room() { sync -f /mnt/files; (( $(stat -f -c '%a * 100 / %b' /mnt/files) >= 12 )); }
+            for round in {1..16}; do head -c 25M /dev/urandom >/mnt/files/hot; snapshots take manual >/dev/null; await has_room; done
+            for _ in {1..10}; do head -c 10M /dev/urandom >>/mnt/files/more; await has_room; done
              stat -c %s /mnt/files/more; sleep 5; cat $run/snapshots.json";
         let output = in_service(&with_btrfs(), script);
         let (size, report) = output.split_once('\n').unwrap();
