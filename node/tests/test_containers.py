@@ -10,7 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 from unittest import mock
 
-from bricklayer_node.containers import firewall, launch, networks, podman, settings, storage
+from bricklayer_node.containers import firewall, hosts, launch, networks, podman, settings, storage
 from bricklayer_node.containers.application import outdated, with_images
 from bricklayer_node.containers.jobs import JobRecord
 
@@ -146,6 +146,29 @@ class Copies(InFolder):
             {path: it["source"] for path, it in with_images(own, all, images).volumes.items()} for own in all.values()
         ]
         self.assertEqual(found, [{"/a": "volumes/a", "/ab/c": "anonymous/db/ab-c"}, {"/ab/c": "anonymous/db/ab-c"}])
+
+    def test_a_volume_of_an_image_within_a_folder_of_the_project_gets_its_own_folder(self):
+        kinds = {"/a": "folder", "/a/own": "volume", "/h": "host"}
+        volumes = {path: {"kind": kind, "source": f"project{path}", "read_only": False} for path, kind in kinds.items()}
+        image = IMAGE._replace(volumes=["/a", "/a/b/c", "/a/own", "/a/t/d", "/ab", "/h/e"])
+        uses = storage.uses(definition("mq", volumes=volumes, tmpfs={"/a/t": []}), image)
+        self.assertEqual([it.source for use in uses for it in storage.nested_volumes(use)], ["project/a/b/c"])
+
+
+class Hosts(InFolder):
+    def test_a_container_has_the_names_of_its_networks_except_its_own(self):
+        def joined(network, address, *aliases):
+            return networks.Attachment(network, address, list(aliases), False)
+
+        own = joined("front", "1", "web")
+        everyone = [own, joined("front", "2", "web"), joined("front", "3", "db", "sql"), joined("back", "4", "cache")]
+        self.assertEqual(hosts.entries([own], everyone), [("3", "db"), ("3", "sql")])
+
+    def test_a_change_keeps_the_file_and_its_other_lines(self):
+        (file := self.folder / "hosts").write_text("10.88.128.253\tdatabase\n127.0.0.1\tlocalhost\n")
+        with file.open() as mounted:
+            hosts.rewrite(file, [("10.88.128.253", "database")], [("10.88.128.9", "db")])
+            self.assertEqual(mounted.read(), "10.88.128.9\tdb\n127.0.0.1\tlocalhost\n")
 
 
 class Images(InFolder):

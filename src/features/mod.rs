@@ -285,6 +285,7 @@ impl Roles for PlanRoles {
 impl Roles for RequestRoles {
     const FILLED: &Self = &Self {
         backup: |request| Box::new(backups::request::UseBackup(request)),
+        restart_container: |service, name| Box::new(containers::compose::restart::RestartContainer(service, name)),
         snapshot: |request| Box::new(snapshots::request::UseSnapshots(request)),
         put_back: |request| Box::new(file_history::request::PutFileBack(request)),
         rotate: |keys| Box::new(key_rotation::RotateKeys(keys)),

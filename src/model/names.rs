@@ -254,7 +254,7 @@ name!(
     /// The name of a user or a group on the nodes. `chown` would take a number for an id.
     AccountName,
     "name of a user or group",
-    "letters, digits, `-`, `_` and `.`, starting with a letter or `_`, at most 32 characters",
+    "letters, digits, `-`, `_` and `.`, starting with a letter or `_`, at most 32 characters; for an id, add `accounts: {app: {uid: 1000}}`, and write `app`",
     "^[A-Za-z_][A-Za-z0-9_.-]{0,31}$",
     |s| is_id(s, 32)
 );

@@ -77,6 +77,8 @@ pub enum Request {
     Relocate(ServiceName, NodeName),
     /// Stop the service and start it on the same node.
     Restart(ServiceName),
+    /// Restart one container of its Compose application.
+    RestartContainer(ServiceName, String),
     Backup(BackupRequest),
     Snapshot(SnapshotRequest),
     PutBack(PutBackRequest),

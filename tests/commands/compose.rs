@@ -47,8 +47,18 @@ fn each_edit_shows_in_the_plan_without_its_values_and_an_earlier_version_comes_b
     let plan = run("plan -v", 2);
     assert!(!plan.contains("stops service app"), "{plan}");
     assert_shows(plan, &["pull docker.io/library/postgres:17"]);
+    assert_shows(
+        run("plan", 2),
+        &["web.image: docker.io/example/web:1", "web.ports: 80:80", "./site.conf:/etc/site.conf:ro"],
+    );
     run("-vv apply --yes", 0);
     assert_shows(run("status", 0), &["healthy"]);
+
+    assert_shows(run("service restart app -c web", 0), &["container web has started again"]);
+    assert!(folder.error("service restart app -c wep").contains("`web`"));
+    run("service disable app", 0);
+    assert_shows(run("service restart app -c web", 3), &["runs on no node"]);
+    run("service enable app", 0);
 
     let (state, program) = (".bricklayer/office/world.json", "/usr/local/lib/bricklayer/containers");
     let mut world: serde_json::Value = serde_json::from_slice(&fs::read(folder.0.path().join(state)).unwrap()).unwrap();

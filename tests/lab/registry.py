@@ -20,6 +20,8 @@ SHOP = {
     "library/postgres": {"Entrypoint": ["/opt/postgres"], "Volumes": {"/var/lib/postgresql/data": {}}},
     "library/redis": {"Cmd": ["redis-server"], "WorkingDir": "/data", "Volumes": {"/data": {}}, "Healthcheck": PING},
     "example/shop": {"Cmd": ["/opt/web"], "User": "www-data"},
+    # It has no digest that a node may ask for, as if Podman had that from another repository.
+    "example/copy": {"User": "www-data"},
 }
 
 
@@ -63,6 +65,8 @@ class Registry(BaseHTTPRequestHandler):
         folder, _, name = self.path.rpartition("/")
         if folder.endswith("/manifests") and not name.startswith("sha256:"):
             name = tagged(folder.removeprefix("/v2/").removesuffix("/manifests"), name)
+        elif folder == "/v2/example/copy/manifests":
+            name = ""
         unknown = b'{"errors": [{"code": "MANIFEST_UNKNOWN", "message": "manifest unknown"}]}'
         media_type, data = BLOBS.get(name, ("application/json", unknown))
         self.send_response(200 if name in BLOBS or self.path == "/v2/" else 404)

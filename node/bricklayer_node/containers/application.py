@@ -10,9 +10,9 @@ from collections.abc import Callable, Collection
 from dataclasses import replace
 
 from .. import snapshots
-from ..commands import RESTART_IS_USELESS, TRY_LATER, one_line
+from ..commands import RESTART_IS_USELESS, TRY_LATER, one_line, within
 from ..files import replace_file
-from . import firewall, networks, podman, settings
+from . import firewall, hosts, networks, podman, settings
 from .container import Container
 from .jobs import JobRecord
 from .launch import Launch, Site
@@ -22,6 +22,8 @@ from .storage import Storage, declared_volumes, uses
 
 # systemd kills all that is left after 90 s.
 STOP_SECONDS = 80
+# How long a restart waits for the start, which depends on the other containers.
+START_SECONDS = 60
 
 
 def outdated(old: dict[str, Definition], new: dict[str, Definition], others: Collection[str] = ()) -> set[str]:
@@ -80,13 +82,36 @@ class Application:
             # A program can write its files while it stops.
             storage.copy(volumes, new.executables)
             attachments = self.addresses.attach(wanted)
+            everyone = [it for own in attachments.values() for it in own]
+            for name, container in self.containers.items():
+                container.set_neighbours(hosts.entries(attachments[name], everyone))
             for name in sorted(changed & wanted.keys()):
-                neighbours = [it for other, all in attachments.items() if other != name for it in all]
-                record = JobRecord.of(name, wanted, storage.root)
+                neighbours, record = hosts.entries(attachments[name], everyone), JobRecord.of(name, wanted, storage.root)
                 launch = Launch(self.site, wanted[name], images[name], attachments[name], neighbours, record)
-                self.containers[name] = Container(launch, name in with_new_folder, self.containers, self.log)
-                self.containers[name].start()
+                self.start(launch, is_new=name in with_new_folder)
             self.keep(new)
+
+    def start(self, launch: Launch, *, is_new: bool) -> None:
+        container = self.containers[launch.definition.name] = Container(launch, is_new, self.containers, self.log)
+        container.start()
+
+    def restart(self, name: str) -> None:
+        """Restarts one container and its followers with the settings that they have. A job runs again."""
+        with self.lock:
+            launches = {own: it.launch for own, it in self.containers.items()}
+            if name not in launches:
+                raise OSError(f"the application runs without a container {name}: apply the spec first")
+            definitions = {own: it.definition for own, it in launches.items()}
+            names = outdated(definitions, definitions, [name])
+            self.stop(names)
+            try:
+                launches[name].record.forget()
+            finally:
+                for own in sorted(names):
+                    self.start(launches[own], is_new=False)
+            container = self.containers[name]
+        if not within(START_SECONDS, lambda: "started" in container.conditions):
+            raise OSError(f"{name} {container.state[0]}")
 
     def keep(self, running: Settings) -> None:
         """A plan compares the spec with this copy."""

@@ -1,5 +1,6 @@
-"""`run SERVICE` runs an application, and `clean SERVICE` follows it. `check SERVICE` and `update SERVICE` ask it.
+"""`run SERVICE` runs an application, and `clean SERVICE` follows it. The next three ask it.
 
+These are `check SERVICE`, `update SERVICE` and `restart SERVICE CONTAINER`.
 The unit of a single container runs `prepare [NETWORK]` and `forget-flows PORT...`. The supervisor runs `repair`.
 """
 
@@ -10,7 +11,7 @@ from collections.abc import Callable
 from importlib import import_module
 
 from ..commands import TRY_LATER
-from .client import request
+from .client import RESTARTED, request
 
 
 def ask(task: str, service: str, if_stopped: int) -> None:
@@ -18,6 +19,14 @@ def ask(task: str, service: str, if_stopped: int) -> None:
     if message:
         print(message, file=sys.stderr)
     sys.exit(if_stopped if status is None else status)
+
+
+def restart(service: str, container: str) -> None:
+    """The program of an earlier release answers this like a check."""
+    status, message = request(f"restart {container}", service)
+    if message != RESTARTED:
+        whole = f"an earlier version of bricklayer still runs the application: run `bricklayer service restart {service}`"
+        sys.exit(message if status in (None, 1) else whole)
 
 
 def lazily(module: str, function: str) -> Callable[..., None]:
@@ -31,6 +40,7 @@ def main(command: str, *arguments: str) -> None:
         "clean": lazily("application", "clean"),
         "check": lambda service: ask("check", service, 1),
         "update": lambda service: ask("update", service, TRY_LATER),
+        "restart": restart,
         "prepare": lazily("networks", "prepare"),
         "forget-flows": lazily("firewall", "forget_flows"),
         "repair": lazily("firewall", "repair"),

@@ -6,6 +6,8 @@ import socket
 from contextlib import suppress
 from pathlib import Path
 
+RESTARTED = "restarted"
+
 
 def run_folder(service: str) -> Path:
     return Path(f"/run/bricklayer-compose-{service}")

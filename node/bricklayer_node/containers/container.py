@@ -10,9 +10,11 @@ import threading
 import time
 from collections.abc import Callable, Mapping
 from contextlib import suppress
+from pathlib import Path
 
 from ..supervisor.checks import mounted_volumes
 from ..supervisor.storage_clock import StorageClock
+from . import hosts
 from .health import Health
 from .launch import Launch
 from .podman import PODMAN, last_line, podman, remove
@@ -33,7 +35,7 @@ class Container(threading.Thread):
         super().__init__(daemon=True)
         self.launch, self.definition, self.is_new, self.all, self.log = launch, launch.definition, is_new, all, log
         self.health = Health(launch)
-        self.is_stopping = threading.Event()
+        self.is_stopping, self.start_lock = threading.Event(), threading.Lock()
         self.stop_by = 0.0
         # The conditions of `depends_on` that it meets.
         self.conditions: frozenset[str] = frozenset()
@@ -44,6 +46,16 @@ class Container(threading.Thread):
     def stop(self, deadline: float) -> None:
         self.stop_by = deadline
         self.is_stopping.set()
+
+    def set_neighbours(self, new: list[hosts.Entry]) -> None:
+        """As with the name server of Docker, a name can move to another container without a restart of its clients."""
+        with self.start_lock:
+            old, self.launch = self.launch.neighbours, self.launch._replace(neighbours=new)
+            if old != new:
+                # It has no such file between two starts.
+                with suppress(OSError):
+                    file = podman("container", "inspect", "--format={{.HostsPath}}", self.launch.name).strip()
+                    hosts.rewrite(Path(file), old, new)
 
     def run(self) -> None:
         record = self.launch.record
@@ -106,7 +118,8 @@ class Container(threading.Thread):
 
     def run_once(self) -> int:
         """Returns the exit status of the container."""
-        pid = self.launch.start()
+        with self.start_lock:
+            pid = self.launch.start()
         self.conditions = frozenset({"started"})
         with suppress(ProcessLookupError):
             process = os.pidfd_open(pid)
@@ -146,7 +159,7 @@ class Container(threading.Thread):
                 clock.reset()
                 self.conditions |= {"healthy"}
             self.note(failure, failed_checks, now - began)
-            due = time.monotonic() + self.pause(bool(failure), now - began)
+            due = time.monotonic() + self.pause(bool(failure), failed_checks, now - began)
         return False
 
     def note(self, failure: str, failed_checks: int, age: float) -> None:
@@ -158,9 +171,10 @@ class Container(threading.Thread):
         elif not failed_checks and not self.failures:
             self.state = (failure, False)
 
-    def pause(self, has_failed: bool, age: float) -> float:
+    def pause(self, has_failed: bool, failed_checks: int, age: float) -> float:
         """The others wait for a start, so its checks are frequent at first."""
-        if not has_failed:
+        # A `healthcheck` allows `retries` times its `interval`, for example for a migration.
+        if not has_failed or (self.health.command and 0 < failed_checks < self.health.retries):
             return self.health.interval
         if "healthy" in self.conditions or (self.is_new and self.health.command):
             return min(self.health.interval, 5)

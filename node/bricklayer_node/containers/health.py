@@ -7,14 +7,17 @@ import subprocess
 import tempfile
 import threading
 import time
+import uuid
 from contextlib import suppress
 
-from ..commands import ends_within
+from ..commands import ends_within, succeeds
 from .launch import Launch
 from .podman import PODMAN, last_line
 
 # For a container without a health check, until one of its published ports answers.
 LISTEN_SECONDS = 300
+# Kills the processes that have a variable. Reading it can hang while the storage stalls, so a child does that.
+KILL_MARKED = 'grep -lsxzF "$0" /proc/[0-9]*/environ | cut -d/ -f3 | xargs -r kill -KILL'
 
 
 class Health:
@@ -29,7 +32,8 @@ class Health:
         }
         kind, *words = values.get("test", ["NONE"])
         shell = ["/bin/sh", "-c", " ".join(words)]
-        self.command = [*PODMAN, "exec", launch.name, *(words if kind == "CMD" else shell)] if kind != "NONE" else []
+        self.container = launch.name
+        self.command = [] if kind == "NONE" else words if kind == "CMD" else shell
         self.interval: float = values.get("interval", 30_000) / 1000
         self.first_interval: float = (
             values.get("start_interval", 5000) / 1000 if "start_period" in values else self.interval
@@ -57,13 +61,17 @@ class Health:
         return f"does not listen on port {self.sockets[0][1]}"
 
     def run_check(self, is_stopping: threading.Event) -> str:
+        mark = f"BRICKLAYER_CHECK={uuid.uuid4()}"
+        command = [*PODMAN, "exec", f"--env={mark}", self.container, *self.command]
         with tempfile.TemporaryFile(dir="/run") as output:
-            child = subprocess.Popen(self.command, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+            child = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
             deadline = time.monotonic() + self.timeout
             while not ends_within(0.2, child):
                 if is_stopping.is_set() or time.monotonic() > deadline:
                     child.kill()
                     child.wait()
+                    # The check itself outlives Podman.
+                    succeeds("sh", "-c", KILL_MARKED, mark, seconds=5)
                     return f"does not answer its health check within {self.timeout:g} s"
             output.seek(0)
             said = last_line(output.read(1 << 16).decode(errors="replace"))

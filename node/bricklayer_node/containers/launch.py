@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from ..commands import Word
 from ..files import read_json, replace_file
-from . import firewall
+from . import firewall, hosts
 from .jobs import JobRecord
 from .networks import Attachment
 from .podman import LABEL, Image, in_image, podman
@@ -54,8 +54,7 @@ class Launch(NamedTuple):
     definition: Definition
     image: Image
     attachments: list[Attachment]
-    # Those of the other containers.
-    neighbours: list[Attachment]
+    neighbours: list[hosts.Entry]
     record: JobRecord
 
     @property
@@ -101,7 +100,10 @@ class Launch(NamedTuple):
         yield from (self.image.id, *(definition.command or []))
 
     def capabilities_of_docker(self) -> list[str]:
-        """Podman lacks these by default. It would also give them to another user than root, unlike Docker."""
+        """Podman lacks these by default. It would also give them to another user than root, unlike Docker.
+
+        Docker's MKNOD is missing on purpose. Without a control group, it would open the disks of the node.
+        """
         named = {it.partition("=")[2] for key in ("cap_add", "cap_drop") for it in self.definition.options.get(key, [])}
         is_root = (self.definition.user or self.image.user).partition(":")[0] in ("", "0", "root")
         return [f"--cap-add={it}" for it in ("AUDIT_WRITE", "NET_RAW") if is_root and not named & {it, "ALL"}]
@@ -113,12 +115,9 @@ class Launch(NamedTuple):
             return
         yield from (it.option() for it in self.attachments)
         yield from self.definition.ports
-        # As in Docker, any user can listen on port 80.
-        yield "--sysctl=net.ipv4.ip_unprivileged_port_start=0"
-        # Podman 4.3 also lists other name servers, and musl takes the first answer. These names also exist at once.
-        for other_one in self.neighbours:
-            if any(it.network == other_one.network for it in self.attachments):
-                yield from (f"--add-host={alias}:{other_one.address}" for alias in other_one.aliases)
+        # As in Docker, any user can listen on port 80, and ping.
+        yield from ("--sysctl=net.ipv4.ip_unprivileged_port_start=0", "--sysctl=net.ipv4.ping_group_range=0 2147483647")
+        yield from (f"--add-host={name}:{address}" for address, name in self.neighbours)
 
     def volume_options(self, folder: Path) -> Iterator[str]:
         storage = Storage(self.definition.storage)
@@ -136,7 +135,8 @@ class Launch(NamedTuple):
             file = folder / f"secret-{number}"
             replace_file(file, base64.b64decode(secret["base64"]).decode(errors="surrogateescape"), secret["mode"])
             os.chown(file, secret["uid"], secret["gid"])
-            yield f"--volume={file}:{target}:ro"
+            # Debian mounts /run with `noexec`.
+            yield f"--volume={file}:{target}:ro{',exec' if secret['mode'] & 0o111 else ''}"
 
     def missing_working_dir(self) -> list[str]:
         """Docker creates it, and Podman refuses to start."""

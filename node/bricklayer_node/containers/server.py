@@ -8,10 +8,11 @@ import socket
 import socketserver
 import threading
 import traceback
+from collections.abc import Callable
 from contextlib import suppress
 
 from .application import Application
-from .client import run_folder
+from .client import RESTARTED, run_folder
 from .launch import Site, leave_unit_group
 
 
@@ -23,7 +24,13 @@ def serve(service: str) -> None:
 
     class Request(socketserver.StreamRequestHandler):
         def handle(self) -> None:
-            status, text = update(application) if self.rfile.readline() == b"update\n" else application.check()
+            task, _, name = self.rfile.readline().decode().strip().partition(" ")
+            if task == "update":
+                status, text = attempt(application, application.update, "")
+            elif task == "restart":
+                status, text = attempt(application, lambda: application.restart(name), RESTARTED)
+            else:
+                status, text = application.check()
             # A check may have run out of time meanwhile.
             with suppress(BrokenPipeError):
                 self.wfile.write(f"{status} {text}".encode())
@@ -46,12 +53,12 @@ def serve(service: str) -> None:
     application.stop(list(application.containers))
 
 
-def update(application: Application) -> tuple[int, str]:
+def attempt(application: Application, task: Callable[[], None], result: str) -> tuple[int, str]:
     try:
-        application.update()
+        task()
     except OSError as error:
         return 1, application.settings.masked(str(error))
-    return 0, ""
+    return 0, result
 
 
 def crash(failure: threading.ExceptHookArgs) -> None:

@@ -53,6 +53,15 @@ def uses(container: Definition, image: Image) -> list[Use]:
     return [Use(container, image, target, **it) for target, it in container.volumes.items()]
 
 
+def nested_volumes(use: Use) -> Iterator[Use]:
+    """The volumes that the image declares within this one. Docker creates them, so programs rely on their folders."""
+    mounts = [*use.container.volumes, *use.container.tmpfs]
+    for path in map(PurePosixPath, use.image.volumes) if use.kind != "host" and not use.read_only else ():
+        closest = max((it for it in mounts if path.is_relative_to(it)), key=len, default=None)
+        if closest == use.target != str(path):
+            yield use._replace(target=str(path), kind="volume", source=f"{use.source}/{path.relative_to(closest)}")
+
+
 def copies(all: list[Use]) -> dict[str, bytes]:
     """The user's files, by their path on the storage."""
     texts = {f"project/{path}": text for it in all for path, text in it.container.files.items()}
@@ -105,6 +114,12 @@ class Storage:
         missing = [it for it in missing if it.kind != "host" or not it.read_only]
         for source in sorted({it.source for it in missing}):
             self.create([it for it in missing if it.source == source])
+        for use in (it for outer in all if outer.source not in files for it in nested_volumes(outer)):
+            # The container may have put a link or a file there.
+            with suppress(NotADirectoryError):
+                if (path := self.root / use.source).resolve() == path and not os.path.lexists(path):
+                    self.create([use])
+                    missing.append(use)
         if missing:
             run("sync", "--file-system", self.root)
         return {it.container.name for it in missing}

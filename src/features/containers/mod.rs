@@ -89,6 +89,7 @@ impl Planner for Containers {
 /// Runs after the planner of the files, because a unit must not be written before its program.
 pub(super) fn assess_program(cx: &PlanContext<'_>, found: &mut Assessment) {
     obstacles::block_settings(cx, found);
+    compose::outline::add_to_first_plan(cx, found);
     with_containers(cx.spec).for_each(|entry| unit::adjust_steps(cx, &entry, found));
     let units: Vec<String> =
         with_containers(cx.spec).filter_map(|entry| Some(format!("{UNITS}{}", entry.unit()?))).collect();

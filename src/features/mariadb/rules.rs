@@ -15,6 +15,9 @@ const OWN_SETTINGS: &str = "aria_log_dir_path basedir binlog_do_db binlog_expire
     init_file innodb innodb_data_file_path innodb_data_home_dir innodb_log_group_home_dir innodb_page_size \
     innodb_undo_directory log_basename log_bin log_bin_index log_error max_binlog_total_size name_resolve pid_file port \
     socket unix_socket user wsrep_on";
+/// Many guides have these lines, which bricklayer writes too.
+const SAME_SETTINGS: [(&str, &str); 4] =
+    [("binlog_format", "row"), ("skip_name_resolve", "on"), ("skip_name_resolve", "1"), ("skip_name_resolve", "true")];
 const DURABLE: [(&str, &[&str]); 5] = [
     ("innodb_log_file_buffering", &["1", "on", "true"]),
     ("innodb_flush_log_at_trx_commit", &["1", "3"]),
@@ -94,6 +97,8 @@ fn check_settings(server: &Mariadb, at: &SpecPath, findings: &mut Findings) {
             ["loose_", "skip_", "disable_", "enable_"].into_iter().fold(full_name.as_str(), str::trim_start_matches);
         let (message, hint) = if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') {
             ("this is not the name of a setting", "write a name such as `max_connections`")
+        } else if SAME_SETTINGS.contains(&(&full_name, &value.to_ascii_lowercase())) {
+            continue;
         } else if OWN_SETTINGS.split(' ').any(|own| own.starts_with(name)) {
             ("bricklayer needs its own value of this setting", "remove it; `dataDir` and `port` are keys of `mariadb`")
         } else if value.contains(char::is_control) || name.len() + 2 * value.len() > 4000 {

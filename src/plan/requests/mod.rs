@@ -27,7 +27,8 @@ use super::pacemaker::context::RunningCluster;
 use super::planner::{Assessment, Planner};
 use crate::desired::Spec;
 use crate::model::{
-    BackupRequest, Cause, Next, PutBackRequest, Request, Roles, Rotation, SnapshotRequest, Step, StepId, Verb, Work,
+    BackupRequest, Cause, Next, PutBackRequest, Request, Roles, Rotation, ServiceName, SnapshotRequest, Step, StepId,
+    Verb, Work,
 };
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
@@ -38,6 +39,7 @@ pub(crate) struct RequestRoles {
     pub(crate) backup: fn(&BackupRequest) -> Box<dyn RequestPlanner + '_>,
     pub(crate) snapshot: fn(&SnapshotRequest) -> Box<dyn RequestPlanner + '_>,
     pub(crate) put_back: fn(&PutBackRequest) -> Box<dyn RequestPlanner + '_>,
+    pub(crate) restart_container: for<'a> fn(&'a ServiceName, &'a str) -> Box<dyn RequestPlanner + 'a>,
     pub(crate) rotate: fn(Rotation) -> Box<dyn RequestPlanner>,
     pub(crate) stop_cluster: fn(degraded: bool) -> Box<dyn RequestPlanner>,
     pub(crate) start_cluster: fn(degraded: bool) -> Box<dyn RequestPlanner>,
@@ -54,6 +56,7 @@ fn planner(request: &Request) -> Box<dyn RequestPlanner + '_> {
         Request::Forget(service) => Box::new(forget::Forget(service)),
         Request::Relocate(service, to) => Box::new(relocate::Relocate(service, to)),
         Request::Restart(service) => Box::new(restart::Restart(service)),
+        Request::RestartContainer(service, name) => (roles.restart_container)(service, name),
         Request::Recover(service, from) => Box::new(recover::Recover(service, from)),
         Request::RecoverCluster(off) => Box::new(recover_cluster::RecoverCluster(off)),
         Request::Backup(request) => (roles.backup)(request),

@@ -116,6 +116,12 @@ fn mistakes_get_a_message_with_what_to_write() {
         ("samba", "read: [bob]", "settings: {Valid Users: ''}", "needs its own value"),
         ("nfs", "      - nfs:", "      - ip: {address: 192.168.7.9/24}\n      - nfs:", "list `ip` after `nfs`"),
         ("nfs", "192.168.7.13]", "192.168.7.13/24]", "write `192.168.7.13` for one client"),
+        (
+            "container",
+            "      - container:",
+            "      - directory: {path: /srv/app/data, owner: 1000}\n      - container:",
+            "{uid: 1000}",
+        ),
         ("container", "docker.io/library/", "", "write `docker.io/library/busybox:1.37`"),
         ("container", "\"80:80\"", "80", "not a pair of ports"),
         ("container", "\"80:80\"", "\"80:80\", \"80:81\"", "published twice"),

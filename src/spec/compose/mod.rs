@@ -103,7 +103,7 @@ fn containers(project: &Project<'_>, compose: &Compose, tree: &YamlNode) -> BTre
             for (content, is_secret) in &secrets::contents(&sections, &own) {
                 passwords.content(content, *is_secret);
             }
-            read.extend((1..=copies).map(|copy| (*name, copy, container.clone())));
+            read.extend((1..=copies).map(|copy| (*name, copy, options::for_copy(copy, &own, &container))));
             own.finish();
         }
     }

@@ -102,6 +102,15 @@ pub(super) fn read(name: &str, keys: &KeyReader<'_>, container: &mut AppContaine
     }
 }
 
+/// As in Docker, each copy of a container has a host name of its own, unless the file sets one.
+pub(super) fn for_copy(number: usize, keys: &KeyReader<'_>, first: &AppContainer) -> AppContainer {
+    let mut copy = first.clone();
+    if number > 1 && keys.get("hostname").is_none() {
+        copy.options.entry("hostname").and_modify(|options| options[0] = format!("{}-{number}", options[0]));
+    }
+    copy
+}
+
 /// Reads `value` as the limit `key`.
 pub(super) fn limit(key: &str, value: Option<Value<'_>>, container: &mut AppContainer) {
     let Some((value, (key, option))) = value.zip(LIMITS.into_iter().find(|(it, _)| *it == key)) else { return };

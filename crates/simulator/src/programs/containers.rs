@@ -79,14 +79,18 @@ pub fn query_files(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     printed(world.nodes[at].files.keys().filter(is_listed).flat_map(|it| [it, "\n"]).collect::<String>())
 }
 
-/// Simulates `containers update SERVICE`.
+/// Simulates `containers update SERVICE` and `containers restart SERVICE CONTAINER`.
 pub fn update(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
-    let ["update", service] = call.args else { return failed(2, "containers: the simulator runs only updates\n") };
+    let [task @ ("update" | "restart"), service, ..] = call.args else {
+        return failed(2, "containers: the simulator runs only updates and restarts\n");
+    };
     let (node, unit) = (world.node_mut(at), format!("bricklayer-compose-{service}.service"));
     if node.units.get(&unit).is_none_or(|it| it.active != Active::Active) {
         return failed(75, "the application does not run\n");
     }
-    load_settings(node, &unit);
+    if *task == "update" {
+        load_settings(node, &unit);
+    }
     silent()
 }
 

@@ -16,6 +16,7 @@ use crate::cli::cluster::specs::read;
 use crate::cli::spec_argument::SpecFileArg;
 use crate::cli::{CliError, Exit, GlobalOptions, OutputFormat};
 use crate::desired::Spec;
+use crate::features::containers::access;
 use crate::model::{MemberPhase, Next, NodeName, Request, ServiceList, ServiceName, ServicePhase, Status};
 use crate::run::cluster::Cluster;
 use crate::view::json::Document;
@@ -69,7 +70,7 @@ enum ServiceRequest {
     #[command(visible_alias = "move")]
     Relocate(RelocateArgs),
     /// Stop a service and start it on the same node
-    Restart(ServiceTarget),
+    Restart(RestartArgs),
     /// Start a service from the replica on one node, and discard all other replicas
     ///
     /// Use this if the other replicas are lost, or to resolve a split-brain. Writes that only the discarded replicas
@@ -99,6 +100,15 @@ struct ServiceTarget {
     name: String,
     #[command(flatten)]
     options: ChangeArgs,
+}
+
+#[derive(Debug, Args)]
+struct RestartArgs {
+    #[command(flatten)]
+    service: ServiceTarget,
+    /// Restart only this container of a Compose application, and those that have to restart with it
+    #[arg(short, long, value_name = "CONTAINER")]
+    container: Option<String>,
 }
 
 #[derive(Debug, Args)]
@@ -155,7 +165,7 @@ async fn run_command(command: &ServiceRequest, ui: &mut Ui, global: &GlobalOptio
     | ServiceRequest::Disable(service)
     | ServiceRequest::Relocate(RelocateArgs { service, .. })
     | ServiceRequest::Recover(RecoverArgs { service, .. })
-    | ServiceRequest::Restart(service)
+    | ServiceRequest::Restart(RestartArgs { service, .. })
     | ServiceRequest::Freeze(service)
     | ServiceRequest::Unfreeze(service)
     | ServiceRequest::Forget(service)) = command;
@@ -171,7 +181,11 @@ async fn run_command(command: &ServiceRequest, ui: &mut Ui, global: &GlobalOptio
         let request = match command {
             ServiceRequest::Enable(_) => Request::Enable(name.clone()),
             ServiceRequest::Disable(_) => Request::Disable(name.clone()),
-            ServiceRequest::Restart(_) => Request::Restart(name.clone()),
+            ServiceRequest::Restart(RestartArgs { container: None, .. }) => Request::Restart(name.clone()),
+            ServiceRequest::Restart(RestartArgs { container: Some(container), .. }) => {
+                programs::find_container(&access::containers(cluster.spec(), &name), name.as_str(), container)?;
+                Request::RestartContainer(name.clone(), container.clone())
+            }
             ServiceRequest::Freeze(_) => Request::Freeze(name.clone()),
             ServiceRequest::Unfreeze(_) => Request::Unfreeze(name.clone()),
             ServiceRequest::Forget(_) => Request::Forget(name.clone()),
@@ -201,6 +215,9 @@ async fn run_command(command: &ServiceRequest, ui: &mut Ui, global: &GlobalOptio
         }
         let result = match command {
             ServiceRequest::Forget(_) => format!("service {name}: keeps running, and bricklayer no longer manages it"),
+            ServiceRequest::Restart(RestartArgs { container: Some(container), .. }) => {
+                format!("service {name}: container {container} has started again")
+            }
             _ => describe(&cluster.status().await, &name),
         };
         print_result(options, ui, cluster, &report, &result)

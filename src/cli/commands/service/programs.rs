@@ -85,13 +85,19 @@ impl ContainerTarget {
     }
 
     fn container<'a>(&self, all: &'a [ContainerAccess<'a>]) -> Result<Option<&'a ContainerAccess<'a>>, CliError> {
-        let Some(name) = &self.container else { return Ok(None) };
-        let missing = || {
-            let hint = did_you_mean(name, all.iter().map(|it| it.name), choices(all));
-            CliError::new(format!("service {} has no container `{name}`", self.name)).hint(hint)
-        };
-        all.iter().find(|it| it.name == name).map(Some).ok_or_else(missing)
+        self.container.as_ref().map(|name| find_container(all, &self.name, name)).transpose()
     }
+}
+
+pub(super) fn find_container<'a>(
+    all: &'a [ContainerAccess<'a>],
+    service: &str,
+    name: &str,
+) -> Result<&'a ContainerAccess<'a>, CliError> {
+    all.iter().find(|it| it.name == name).ok_or_else(|| {
+        let hint = did_you_mean(name, all.iter().map(|it| it.name), choices(all));
+        CliError::new(format!("service {service} has no container `{name}`")).hint(hint)
+    })
 }
 
 fn choices(all: &[ContainerAccess<'_>]) -> String {

@@ -2,6 +2,8 @@
 //!
 //! A resource for each container would start them one after the other, and restart all that follow a changed one.
 
+pub(super) mod outline;
+pub(crate) mod restart;
 pub(super) mod rules;
 pub(crate) mod settings;
 pub(crate) mod update;

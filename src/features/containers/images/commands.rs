@@ -56,7 +56,8 @@ pub(super) fn pull(image: &WantedImage<'_>, like: Option<&PulledImage>, all: &[W
         None => (image.source.to_owned(), "-".to_owned()),
     };
     let others = all.iter().map(|it| it.name.clone()).filter(|it| *it != image.name);
-    let command = Command::changes(Program::Script(PULL), [image.name.clone(), source, id].into_iter().chain(others));
+    let own = [image.name.clone(), source, id, image.source.to_owned()];
+    let command = Command::changes(Program::Script(PULL), own.into_iter().chain(others));
     let command = command.within(Duration::from_secs(3600));
     match image.login {
         Some(login) => command.with_secret(login.clone()),

@@ -1,4 +1,4 @@
-# pull-container-image NAME SOURCE ID [OTHER...]: pulls an image, and gives it the name that its unit uses.
+# pull-container-image NAME SOURCE ID TAG [OTHER...]: pulls an image, and gives it the name that its unit uses.
 set -eu
 name=$1
 login=$(mktemp /run/bricklayer-login.XXXXXX)
@@ -17,8 +17,17 @@ remove_earlier_images() {
   done
 }
 
-id=$(podman pull --quiet --authfile "$login" -- "docker://$2")
-if [ "$3" != - ] && [ "$3" != "$id" ]; then
+pull() { podman pull --quiet --authfile "$login" -- "docker://$1"; }
+
+# Podman keeps the digest of the first pull of an image, which this repository can lack.
+if ! id=$(pull "$2"); then
+  [ "$2" != "$4" ] || exit 1
+  id=$(pull "$4")
+  if [ "$3" != "$id" ]; then
+    echo "the registry no longer has the image that another node has for $4: name another tag, or change \`refresh\`" >&2
+    exit 1
+  fi
+elif [ "$3" != - ] && [ "$3" != "$id" ]; then
   echo "$2 is another image on this node: all nodes need the same type of processor" >&2
   exit 1
 fi

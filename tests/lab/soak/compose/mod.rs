@@ -1,5 +1,6 @@
 //! Runs the shop in `tests/lab/shop` from its Compose file, behind ufw.
 
+mod docker;
 mod machines;
 mod undo;
 
