@@ -86,7 +86,8 @@ class Application:
             for name, container in self.containers.items():
                 container.set_neighbours(hosts.entries(attachments[name], everyone))
             for name in sorted(changed & wanted.keys()):
-                neighbours, record = hosts.entries(attachments[name], everyone), JobRecord.of(name, wanted, storage.root)
+                neighbours = hosts.entries(attachments[name], everyone)
+                record = JobRecord.of(name, wanted, storage.root)
                 launch = Launch(self.site, wanted[name], images[name], attachments[name], neighbours, record)
                 self.start(launch, is_new=name in with_new_folder)
             self.keep(new)

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from importlib import import_module
 
 from ..commands import TRY_LATER
-from .client import RESTARTED, request
+from .client import RESTARTED, earlier_version, request
 
 
 def ask(task: str, service: str, if_stopped: int) -> None:
@@ -25,8 +25,7 @@ def restart(service: str, container: str) -> None:
     """The program of an earlier release answers this like a check."""
     status, message = request(f"restart {container}", service)
     if message != RESTARTED:
-        whole = f"an earlier version of bricklayer still runs the application: run `bricklayer service restart {service}`"
-        sys.exit(message if status in (None, 1) else whole)
+        sys.exit(message if status in (None, 1) else earlier_version(service))
 
 
 def lazily(module: str, function: str) -> Callable[..., None]:

@@ -13,6 +13,10 @@ def run_folder(service: str) -> Path:
     return Path(f"/run/bricklayer-compose-{service}")
 
 
+def earlier_version(service: str) -> str:
+    return f"an earlier version of bricklayer still runs the application: run `bricklayer service restart {service}`"
+
+
 def request(task: str, service: str) -> tuple[int | None, str]:
     """Returns an exit status, unless the application does not run, and a message."""
     with suppress(OSError, ValueError), socket.socket(socket.AF_UNIX) as connection:

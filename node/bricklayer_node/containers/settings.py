@@ -8,6 +8,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from .client import earlier_version
+
 FOLDER = Path("/etc/bricklayer/compose")
 FORMAT = 1
 # Shorter values, such as `true`, would make a message unreadable.
@@ -71,7 +73,6 @@ def parse(service: str, text: str) -> Settings:
         it.keys() <= Definition.__annotations__.keys() for it in fields.values()
     )
     if not is_known:
-        restart = f"bricklayer service restart {service}"
-        raise OSError(f"an earlier version of bricklayer still runs the application: run `{restart}`")
+        raise OSError(earlier_version(service))
     containers = {name: Definition(name, **it) for name, it in fields.items()}
     return Settings(text, containers, common["secrets"], common.get("executable", {}))

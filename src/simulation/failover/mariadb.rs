@@ -1,6 +1,6 @@
 //! Checks the plans and the status of the resource `mariadb`.
 
-use super::cluster::{Cluster, SMALL, assert_shows, report_text};
+use super::cluster::{Cluster, SMALL, assert_shows, report_text, validate};
 use crate::model::{Allow, Health, NodeFailure, Request, Rotation, Verdict};
 use crate::simulation::harness;
 
@@ -95,6 +95,13 @@ fn an_upgrade_waits_until_the_newer_series_accepts_the_settings() {
 
 const SETTINGS: &str = "/etc/bricklayer/mariadb/db/my.cnf";
 const OFF: &str = "{enforce_storage_engine: '', require_secure_transport: OFF}";
+
+#[test]
+fn a_setting_of_bricklayer_is_accepted_with_the_same_value() {
+    let with = |settings| crate::spec::released_template("mariadb").replace("require_secure_transport: ON", settings);
+    Cluster::deployed(&with("binlog-format: ROW, skip_name_resolve: ON"));
+    assert_shows(&validate(&with("binlog_format: MIXED")), &["needs its own value"]);
+}
 
 #[test]
 fn a_deployed_server_gets_the_safe_settings_only_with_consent() {
