@@ -40,7 +40,9 @@ pub fn attach(places: &Places, disk: &File, detaches_itself: bool) -> Result<Fil
         files::remove(path)?;
         mknodat(CWD, path, FileType::BlockDevice, Mode::RUSR | Mode::WUSR, makedev(major, minor)).at(path)?;
         let device = files::open(path, OFlags::RDWR)?;
-        let Err(error) = calls::attach_loop(&device, disk, BLOCK_BYTES, detaches_itself).at(path) else {
+        // The programs of btrfs take a device for mounted if another mounted one has the same label, even an empty one.
+        let label = format!("{FILE_PREFIX}-loop{number}");
+        let Err(error) = calls::attach_loop(&device, disk, &label, BLOCK_BYTES, detaches_itself).at(path) else {
             return Ok(device);
         };
         drop(device);

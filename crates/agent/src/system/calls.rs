@@ -57,23 +57,25 @@ pub fn resize_loop(device: &File) -> io::Result<()> {
     ioctl_with_number(device, LOOP_SET_CAPACITY, 0).map(drop)
 }
 
-/// Attaches `disk` with direct I/O.
-pub fn attach_loop(device: &File, disk: &File, block_bytes: u32, detaches_itself: bool) -> io::Result<()> {
+/// Attaches `disk` with direct I/O. Programs get `label`, of at most 63 bytes, as the name of that file.
+pub fn attach_loop(device: &File, disk: &File, label: &str, block_bytes: u32, detaches_itself: bool) -> io::Result<()> {
     const AUTOCLEAR: u32 = 4;
     const DIRECT_IO: u32 = 16;
     /// `struct loop_config`
     #[repr(C)]
-    #[derive(Default)]
     struct Config {
         disk: i32,
         block_bytes: u32,
         status: [u32; 13],
         flags: u32,
-        names_and_reserve: [u64; 30],
+        file_name: [u8; 64],
+        rest: [u64; 22],
     }
     const _: () = assert!(size_of::<Config>() == 304);
     let flags = if detaches_itself { DIRECT_IO | AUTOCLEAR } else { DIRECT_IO };
-    let mut config = Config { disk: disk.as_raw_fd(), block_bytes, flags, ..Config::default() };
+    let mut config =
+        Config { disk: disk.as_raw_fd(), block_bytes, status: [0; 13], flags, file_name: [0; 64], rest: [0; 22] };
+    config.file_name[..label.len()].copy_from_slice(label.as_bytes());
     // SAFETY: `Config` is what the request reads.
     unsafe { ioctl_with(device, LOOP_CONFIGURE, &mut config) }
 }
