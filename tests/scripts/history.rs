@@ -20,6 +20,17 @@ fn the_summary_of_a_repeated_message_is_skipped() {
 }
 
 #[test]
+fn the_files_of_a_pass_before_the_pause_count_too() {
+    let node = Sandbox::with_folders(&["var/log/glusterfs"]);
+    node.fake_program("journalctl", "");
+    let line = |healed| {
+        format!("[2026-01-04 02:21:07.000000 +0000] I 0-db-replicate-0: Completed data selfheal on {healed}.\n")
+    };
+    node.write("var/log/glusterfs/lockstep-db.log", &["12 files", "12 files", "6d1c"].map(line).concat());
+    assert!(node.stdout(catalog::script("query-history"), &[]).ends_with("Z\t25\n"));
+}
+
+#[test]
 fn only_successful_fencings_since_the_last_removal_are_printed() {
     let node = Sandbox::new();
     let fencing = |target, outcome| {

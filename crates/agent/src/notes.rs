@@ -110,6 +110,10 @@ impl Notes {
         Self(format!("/run/bricklayer/lockstep-{volume}").into())
     }
 
+    pub fn heal_log(&self) -> PathBuf {
+        format!("/var/log/glusterfs/{}.log", self.0.file_name().unwrap_or_default().display()).into()
+    }
+
     pub fn path(&self, name: impl Display) -> PathBuf {
         self.0.join(name.to_string())
     }

@@ -46,7 +46,8 @@ done | awk '
     part = volume "\t" substr(at, 1, 18)
     if (!(part in from)) { from[part] = at; whose[part] = volume; entries[part] = 0 }
     to[part] = at
-    if (!seen[part, entry]++) entries[part]++
+    if ($NF == "files.") entries[part] += entry
+    else if (!seen[part, entry]++) entries[part]++
   }
   END {
     for (part in from) printf "healed\t%s\t%s\t%s\t%d\n", whose[part], from[part], to[part], entries[part]

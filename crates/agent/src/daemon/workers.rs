@@ -145,7 +145,7 @@ impl Workers {
     }
 
     pub fn start_healer(&mut self, heals: Heals) -> Result<()> {
-        let log = format!("/var/log/glusterfs/lockstep-{}.log", self.setup.volume);
+        let log = self.notes.heal_log().display().to_string();
         let tasks = match heals {
             Heals::Nothing => return Ok(()),
             Heals::Names => vec![Task::HealNames],

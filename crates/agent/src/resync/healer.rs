@@ -17,7 +17,7 @@ use super::files::FileHealer;
 use super::marks::{self, Index, Mark};
 use super::progress::{FILE_COST, Progress};
 use super::replica::Replica;
-use super::{comparison, handles, metadata, names, scans};
+use super::{comparison, handles, heal_log, metadata, names, scans};
 use crate::error::{Error, Outcome, Result};
 use crate::system::crew::Crew;
 use crate::system::files;
@@ -93,9 +93,10 @@ impl<'a> Healer<'a> {
 
     fn heal_files(&mut self) -> Result<Failures> {
         let (replica, progress, mut failures) = (self.replica, self.progress, Failures::new());
-        let planned = self.files.plan(replica, progress)?.into_iter().map(Ok);
+        let planned = self.files.plan(replica, progress)?;
+        let count = planned.len();
         self.crew.run(
-            planned,
+            planned.into_iter().map(Ok),
             |own, file| self.files.heal(own, *file, progress),
             |file, outcome| {
                 let Err(error) = outcome else { return Ok(()) };
@@ -103,6 +104,9 @@ impl<'a> Healer<'a> {
                 replica.locate(file)?.as_ref().map(handles::remove_if_nameless).transpose().map(drop)
             },
         )?;
+        if count > failures.len() {
+            heal_log::add(&replica.notes.heal_log(), replica, format_args!("{} files", count - failures.len()));
+        }
         Ok(failures)
     }
 

@@ -3,25 +3,22 @@
 //! GlusterFS's healer would read the parts of an image that were never written. It also takes a read that stops at a bad
 //! sector for a complete one, and then clears the mark. So it gets only the marks that appear later.
 
-use std::io::Write;
 use std::os::unix::fs::MetadataExt;
 use std::os::unix::process::CommandExt;
 
 use brick::volfile::{CLIENT, Graph, REPLICATE, Translator};
 use brick::{Counters, Fields, GONE};
-use jiff::Timestamp;
-use rustix::fs::OFlags;
 
-use super::contents;
 use super::marks::{self, Index, Mark};
 use super::progress::{FILE_COST, Progress};
 use super::replica::Replica;
+use super::{contents, heal_log};
 use crate::error::{Kind, Outcome, Result};
 use crate::image::server::socket::{self, Answer};
 use crate::notes::{Note, Notes};
+use crate::system::calls;
 use crate::system::commands::command;
 use crate::system::crew::Crew;
-use crate::system::{calls, files, time};
 
 /// They mostly wait for locks and disks. More would take the processors from the service.
 const THREADS: usize = 4;
@@ -69,10 +66,7 @@ fn heal_file(replica: &Replica, mark: &Mark, progress: &Progress, log: &str) -> 
     }
     marks::blame(replica, file.id, -Counters { data: counters.data, ..Counters::ZERO })?;
     progress.advance(FILE_COST);
-    // `status --history` counts these lines, like those of GlusterFS's healer. A full disk must not stop the heal.
-    let now = Timestamp::from_second(time::file_time()).unwrap_or_default().strftime("%Y-%m-%d %H:%M:%S.%6f +0000");
-    let line = format!("[{now}] I 0-{}: Completed data selfheal on {}.\n", replica.replicate.name, file.id);
-    _ = files::open(log, OFlags::WRONLY | OFlags::APPEND | OFlags::CREATE).map(|mut it| it.write_all(line.as_bytes()));
+    heal_log::add(log.as_ref(), replica, file.id);
     Ok(())
 }
 

@@ -6,6 +6,7 @@ mod files;
 pub mod flush;
 pub mod gaps;
 mod handles;
+mod heal_log;
 mod healer;
 mod leaks;
 mod listing;
