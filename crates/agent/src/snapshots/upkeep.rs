@@ -44,7 +44,9 @@ fn measured(store: &Store<'_>) -> Result<Vec<Snapshot>> {
     let mut all = store.all()?;
     for index in 0..all.len() {
         let next = policy::successor(&all, index);
-        if all[index].note.replaced.map(|it| it.by) != next.map(|it| it.id) {
+        let by = all[index].note.replaced.map(|it| it.by);
+        // The newest one keeps what a removed probe has shown.
+        if next.map_or_else(|| all.iter().any(|it| Some(it.id) == by), |next| Some(next.id) != by) {
             let replaced = next.map(|next| measure(store, &all[index], next)).transpose()?;
             store.change_note(&all[index], |note| note.replaced = replaced).unless(&[Errno::NOSPC])?;
             all[index].note.replaced = replaced;
@@ -87,6 +89,15 @@ pub fn make_room(store: &Store<'_>) -> Result<()> {
         }
         store.write_note(EVICTED, &unix_time()).unless(&[Errno::NOSPC])?;
     }
+}
+
+/// Without this, deleting the file that has just filled the storage would free nothing.
+pub fn drop_probe(store: &Store<'_>) -> Result<()> {
+    let _lock = lock(store)?;
+    let all = measured(store)?;
+    all.iter()
+        .filter(|it| it.note.reason == Reason::Probe && !it.note.held)
+        .try_for_each(|it| store.try_remove(it).map(drop))
 }
 
 /// Removes the files that a rollback has replaced, and sets space aside for the next one.

@@ -13,7 +13,8 @@ const SERVICE: &str = "mkdir -p /mnt/files; export OCF_RESKEY_device=localhost:/
     status() { \"$@\" >&2 && echo 0 || echo $?; }
     fill() { for name in \"${@:2}\"; do head -c \"$1\" /dev/urandom >\"/mnt/files/$name\" || :; done; sync -f /mnt/files; }
     run=/run/bricklayer/image-data
-    image agent start; await test -e $run/snapshots.json";
+    # The last keeper can have ended its round after the stop.
+    rm -f $run/snapshots.json; image agent start; await test -e $run/snapshots.json";
 
 pub fn with_btrfs() -> Pair {
     let pair = Pair::start();
@@ -84,6 +85,16 @@ fn the_mount_grows_and_stops_under_any_name_of_its_device() {
     assert!(pair.on_brick("node02", "head -n 1 .bricklayer-image/disk").contains(r#""hourly":1,"#));
     pair.on_brick("node02", "xfs_io -c 'pwrite -q 66000 1' -c fsync .shard/*.1");
     assert_eq!(pair.sh("for node in node01 node02; do image damage /srv/$node/brick; done"), "superblock");
+}
+
+#[test]
+#[ignore = "needs root and GlusterFS, see README.md"]
+fn deleting_the_file_that_has_filled_the_storage_frees_its_space() {
+    // `list` stands for the keeper's own probe. The next one would be due only after minutes.
+    let script = "fill 600M large; snapshots list >/dev/null; sleep 3; rm /mnt/files/large
+        has_room() { sync -f /mnt/files; (( $(stat -f -c '%a * 100 / %b' /mnt/files) > 50 )); }
+        await has_room; snapshots list";
+    assert!(!in_service(&with_btrfs(), script).contains(r#""held":true"#));
 }
 
 mod soak {
