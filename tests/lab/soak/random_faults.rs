@@ -5,7 +5,7 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use super::upgrade::deploy_and_upgrade;
-use crate::lab::harness::{Lab, Release, TUNED_SPEC, now, random_number, report, seed};
+use crate::lab::harness::{Lab, Release, TUNED_SPEC, now, random_number, report, seed, wait_for};
 use crate::lab::timing::failover::{NODES, SERVICE};
 use crate::lab::timing::lockstep::bad_sectors::Target;
 use crate::lab::timing::lockstep::checkpoints::VOLATILE;
@@ -240,6 +240,13 @@ fn fill_volume(cluster: &Cluster, number: u64) -> u64 {
     announce(number, &format!("the volume fills up; the service is on {active}"));
     Fault::VolumeIsFull.cause(&cluster.lab, active);
     Fault::VolumeIsFull.repair(&cluster.lab, active);
+    // btrfs overwrites nothing in place, so the database has ended. Pacemaker would start it again only after minutes.
+    if has_snapshots() {
+        let has_room =
+            "grep -q ' /gldata00 btrfs' /proc/mounts && [ $(df -m --output=avail /gldata00 | tail -n 1) -gt 500 ]";
+        wait_for("the space is free", || NODES.iter().any(|node| cluster.lab.succeeds(node, has_room)));
+        cluster.lab.bricklayer(&["service", "enable", SERVICE, &cluster.spec]).exits(0);
+    }
     1
 }
 

@@ -63,6 +63,9 @@ fn flood(guide: &Guide, inbox: &mut Inbox<'_>) {
     copy("bad").prints("NT_STATUS_DISK_FULL");
     inbox.expect(&["overwritten or deleted", "is held"]);
     guide.run("snapshot list files").exits(0).prints("manual (held)").prints("90 files");
+    let [_, standby] = guide.active_and_standby("files");
+    guide.run(&format!("service relocate files --to {standby} --yes")).exits(0);
+    smb(guide, "ann", "office", "ls docaa").exits(0);
     let rollback = lab.shell(&format!("{} --yes", suggested(guide.run("status").exits(2), "snapshot rollback")));
     rollback.exits(0).prints("files is back at").prints("to undo this");
     let get =
