@@ -135,7 +135,9 @@ impl Folder {
     }
 
     fn add_snapshots(&self) {
-        self.edit("\nservices:", "\nservices:\n  files: {storage: {size: 1GiB, snapshots: true}}");
+        let spec = SPEC.replace("{id: ", "{disk: /disk, id: ");
+        let files = "\nservices:\n  files: {storage: {size: 1GiB, snapshots: true}}";
+        self.write("bricklayer.yaml", &spec.replace("\nservices:", files));
         self.prepare(&["apply --yes"]);
     }
 

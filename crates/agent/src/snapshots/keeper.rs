@@ -119,11 +119,7 @@ impl Keeper<'_> {
         let taken = reason.map_or(Ok(()), |it| store.take(it).map(drop));
         let prepared = upkeep::prepare_rollback(store);
         let reviewed = upkeep::review(store, counts);
-        let relieved = if policy::is_scarce(store.room()?) {
-            upkeep::make_room(store).and(upkeep::drop_probe(store))
-        } else {
-            Ok(())
-        };
+        let relieved = if policy::is_scarce(store.room()?) { upkeep::make_room(store) } else { Ok(()) };
         taken.and(reviewed).and(relieved).and(prepared)
     }
 }

@@ -76,8 +76,8 @@ fn hold(store: &Store<'_>, snapshots: &[&Snapshot]) -> Result<()> {
 pub fn make_room(store: &Store<'_>) -> Result<()> {
     let _lock = lock(store)?;
     loop {
+        let all = remove_probes(store)?;
         store.await_space()?;
-        let all = measured(store)?;
         let order = match policy::relief(&all, store.read_note(ACCEPTED)?, store.room()?) {
             Relief::Remove(order) => order,
             Relief::Hold(snapshots) => return hold(store, &snapshots),
@@ -91,13 +91,15 @@ pub fn make_room(store: &Store<'_>) -> Result<()> {
     }
 }
 
-/// Without this, deleting the file that has just filled the storage would free nothing.
-pub fn drop_probe(store: &Store<'_>) -> Result<()> {
-    let _lock = lock(store)?;
-    let all = measured(store)?;
-    all.iter()
-        .filter(|it| it.note.reason == Reason::Probe && !it.note.held)
-        .try_for_each(|it| store.try_remove(it).map(drop))
+/// Returns the other snapshots. A probe would keep the space of the file that has just filled the storage, and was deleted.
+fn remove_probes(store: &Store<'_>) -> Result<Vec<Snapshot>> {
+    let mut others = Vec::new();
+    for snapshot in measured(store)? {
+        if snapshot.note.reason != Reason::Probe || snapshot.note.held || !store.try_remove(&snapshot)? {
+            others.push(snapshot);
+        }
+    }
+    Ok(others)
 }
 
 /// Removes the files that a rollback has replaced, and sets space aside for the next one.

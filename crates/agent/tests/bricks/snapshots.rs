@@ -99,6 +99,19 @@ fn deleting_the_file_that_has_filled_the_storage_frees_its_space() {
 
 mod soak {
     use super::*;
+
+    #[test]
+    #[ignore = "needs root and GlusterFS, see README.md"]
+    fn a_probe_keeps_no_space_while_the_snapshots_make_room() {
+        // The lock stops the keeper until the probe is all that has the large file.
+        let script = "for _ in {1..5}; do fill 12M hot; snapshots take manual >/dev/null; done
+            exec 7>$run/upkeep.lock; flock 7; fill 380M large
+            snapshots list 7>&- >/dev/null & has_probe() { (( $(ls $run/snapshots | wc -l) > 6 )); }; await has_probe
+            rm /mnt/files/large; flock -u 7; wait $!
+            has_room() { sync -f /mnt/files; (( $(stat -f -c '%a * 100 / %b' /mnt/files) > 50 )); }
+            await has_room; snapshots list";
+        assert_eq!(in_service(&with_btrfs(), script).matches("manual").count(), 5);
+    }
     use crate::images::with_image;
 
     #[test]
