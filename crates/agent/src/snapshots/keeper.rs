@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use jiff::Timestamp;
 use rustix::fs::OFlags;
 
-use super::store::{Reason, Store};
+use super::store::{EVICTED, Reason, Store};
 use super::{policy, report, upkeep};
 use crate::VERSION;
 use crate::error::{Outcome, Result};
@@ -114,7 +114,7 @@ impl Keeper<'_> {
     /// Each part runs although an earlier one has failed, which a lack of room may have caused.
     fn round(&self, counts: SnapshotCounts, is_probe_due: bool) -> Result<()> {
         let store = &self.store;
-        let is_due = policy::is_due(&store.all()?, counts, Timestamp::now().as_second());
+        let is_due = policy::is_due(&store.all()?, counts, store.read_note(EVICTED)?, Timestamp::now().as_second());
         let reason = is_due.then_some(Reason::Schedule).or(is_probe_due.then_some(Reason::Probe));
         let taken = reason.map_or(Ok(()), |it| store.take(it).map(drop));
         let prepared = upkeep::prepare_rollback(store);

@@ -102,6 +102,18 @@ mod soak {
 
     #[test]
     #[ignore = "needs root and GlusterFS, see README.md"]
+    fn a_scheduled_snapshot_that_has_made_room_is_not_taken_again() {
+        // The full hour must not come in between.
+        let script =
+            "is_early() { (( $(date +%s) % 3600 < 3500 )); }; await is_early; snapshots list >/dev/null; sleep 2
+            for size in 8M 8M 8M 8M 30M 1M; do fill $size hot; snapshots take manual >/dev/null; done; snapshots release
+            fill 600M large; await grep -q 'evictedLately.:true' $run/snapshots.json; sleep 5; snapshots list";
+        let report = in_service(&with_btrfs(), script);
+        assert!(!report.contains("schedule"), "{report}");
+    }
+
+    #[test]
+    #[ignore = "needs root and GlusterFS, see README.md"]
     fn a_probe_keeps_no_space_while_the_snapshots_make_room() {
         // The lock stops the keeper until the probe is all that has the large file.
         let script = "for _ in {1..5}; do fill 12M hot; snapshots take manual >/dev/null; done
