@@ -31,8 +31,8 @@ fn scheduled(all: &[Snapshot]) -> impl DoubleEndedIterator<Item = &Snapshot> {
 }
 
 /// `evicted` is when a snapshot last had to make room. A replacement for it would keep the file that has filled the storage.
-pub fn is_due(all: &[Snapshot], counts: SnapshotCounts, evicted: i64, now: i64) -> bool {
-    let times = || scheduled(all).map(|it| it.taken).chain([evicted]);
+pub fn is_due(all: &[Snapshot], counts: SnapshotCounts, evicted: Option<i64>, now: i64) -> bool {
+    let times = || scheduled(all).map(|it| it.taken).chain(evicted);
     let lacks = |length| times().all(|it| period_of(it, length) != period_of(now, length));
     periods(counts).into_iter().any(|(length, count)| count > 0 && lacks(length))
 }
@@ -156,7 +156,7 @@ mod tests {
 
     fn run_schedule(all: &mut Vec<Snapshot>, counts: SnapshotCounts, times: impl Iterator<Item = i64>) {
         for now in times {
-            if is_due(all, counts, 0, now) {
+            if is_due(all, counts, None, now) {
                 all.push(snapshot(all.last().map_or(0, |it| it.id + 1), now, Reason::Schedule));
                 thin(all, counts);
             }
@@ -202,7 +202,7 @@ mod tests {
     #[test]
     fn without_a_schedule_only_requested_and_held_snapshots_stay() {
         let (none, mut all) = (SnapshotCounts::default(), hourly(&[0, 0]));
-        assert!(!is_due(&[], none, 0, START));
+        assert!(!is_due(&[], none, None, START));
         all.push(snapshot(3, START, Reason::Backup));
         assert_eq!(ids(&expired(&all, none)), [0, 1, 2, 3]);
         all[1].note.held = true;
