@@ -101,8 +101,8 @@ pub enum Relief<'a> {
 pub fn relief(all: &[Snapshot], accepted: u64, room: Room) -> Relief<'_> {
     let (good, noticeable) = (last_good(all, accepted), room.size / 100);
     // Only a probe shows that the newest one takes any space.
-    let older = all.iter().filter(|it| Some(*it) != all.last() || it.replaced().bytes > 0);
-    let mut others: Vec<_> = older.filter(|it| !it.note.held && !good.contains(it)).collect();
+    let removable = all.iter().filter(|it| Some(*it) != all.last() || it.replaced().bytes > 0);
+    let mut others: Vec<_> = removable.filter(|it| !it.note.held && !good.contains(it)).collect();
     others.sort_by_key(|it| !it.note.undone);
     if !is_scarce(room) {
         Relief::Nothing

@@ -12,6 +12,7 @@ const SERVICE: &str = "mkdir -p /mnt/files; export OCF_RESKEY_device=localhost:/
     snapshots() { image snapshots data \"$@\"; }
     status() { \"$@\" >&2 && echo 0 || echo $?; }
     fill() { for name in \"${@:2}\"; do head -c \"$1\" /dev/urandom >\"/mnt/files/$name\" || :; done; sync -f /mnt/files; }
+    is_free() { sync -f /mnt/files; (( $(stat -f -c '%a * 100 / %b' /mnt/files) >= $1 )); }
     run=/run/bricklayer/image-data
     # The last keeper can have ended its round after the stop.
     rm -f $run/snapshots.json; image agent start; await test -e $run/snapshots.json";
@@ -92,13 +93,13 @@ fn the_mount_grows_and_stops_under_any_name_of_its_device() {
 fn deleting_the_file_that_has_filled_the_storage_frees_its_space() {
     // `list` stands for the keeper's own probe. The next one would be due only after minutes.
     let script = "fill 600M large; snapshots list >/dev/null; sleep 3; rm /mnt/files/large
-        has_room() { sync -f /mnt/files; (( $(stat -f -c '%a * 100 / %b' /mnt/files) > 50 )); }
-        await has_room; snapshots list";
+        await is_free 51; snapshots list";
     assert!(!in_service(&with_btrfs(), script).contains(r#""held":true"#));
 }
 
 mod soak {
     use super::*;
+    use crate::images::with_image;
 
     #[test]
     #[ignore = "needs root and GlusterFS, see README.md"]
@@ -120,11 +121,9 @@ mod soak {
             exec 7>$run/upkeep.lock; flock 7; fill 380M large
             snapshots list 7>&- >/dev/null & has_probe() { (( $(ls $run/snapshots | wc -l) > 6 )); }; await has_probe
             rm /mnt/files/large; flock -u 7; wait $!
-            has_room() { sync -f /mnt/files; (( $(stat -f -c '%a * 100 / %b' /mnt/files) > 50 )); }
-            await has_room; snapshots list";
+            await is_free 51; snapshots list";
         assert_eq!(in_service(&with_btrfs(), script).matches("manual").count(), 5);
     }
-    use crate::images::with_image;
 
     #[test]
     #[ignore = "needs root and GlusterFS, see README.md"]
@@ -154,9 +153,8 @@ mod soak {
     fn steady_changes_push_old_snapshots_out_and_never_fill_the_storage() {
         // The writer waits for the keeper, because the spare room of this small image lasts only for seconds.
         let script = "fill 20M {1..8}; snapshots release
-            has_room() { sync -f /mnt/files; (( $(stat -f -c '%a * 100 / %b' /mnt/files) >= 12 )); }
-            for round in {1..16}; do head -c 25M /dev/urandom >/mnt/files/hot; snapshots take manual >/dev/null; await has_room; done
-            for _ in {1..10}; do head -c 10M /dev/urandom >>/mnt/files/more; await has_room; done
+            for round in {1..16}; do head -c 25M /dev/urandom >/mnt/files/hot; snapshots take manual >/dev/null; await is_free 12; done
+            for _ in {1..10}; do head -c 10M /dev/urandom >>/mnt/files/more; await is_free 12; done
              stat -c %s /mnt/files/more; sleep 5; cat $run/snapshots.json";
         let output = in_service(&with_btrfs(), script);
         let (size, report) = output.split_once('\n').unwrap();
