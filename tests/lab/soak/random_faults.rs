@@ -204,7 +204,10 @@ fn interrupt_snapshots(cluster: &Cluster, number: u64, dice: &mut Dice) -> u64 {
     lab.boot_all();
     cluster.wait_until(active, "! systemctl is-active repeat");
     if let Some(last) = last {
-        cluster.wait_until(active, "crm_mon -1 | grep -q 'Online:.*node01.*node02'");
+        // For some seconds, the node that has kept its power still lists the other one.
+        for node in NODES {
+            cluster.wait_until(node, "crm_mon -1 | grep -q 'Online:.*node01.*node02'");
+        }
         lab.bricklayer(&["snapshot", "rollback", SERVICE, "--to", &last, "--yes", &cluster.spec]).exits(0);
     }
     1
