@@ -6,7 +6,7 @@ readonly SOURCE_PORT=3142
 readonly HELPER_PACKAGES=(btrfs-progs ca-certificates e2fsprogs ipmitool jq nginx pgbackrest restic sbd snmp sshfs
   mariadb-backup mariadb-server
   samba samba-vfs-modules smbclient nfs-ganesha nfs-ganesha-vfs
-  aardvark-dns catatonit conntrack crun iptables netavark podman ufw
+  aardvark-dns acl caddy catatonit cifs-utils conntrack crun iptables netavark nfs-common podman ufw
   apache2 libapache2-mod-php mediawiki php-mysql)
 
 source_dir() { printf '%s/%s-packages' "$SYSTEMS" "$(release)"; }
