@@ -20,6 +20,20 @@ impl Spec {
         all.flat_map(|it| it.sources.clone()).collect()
     }
 
+    /// The service that chooses the node of `name`: the end of its chain of `with`.
+    pub(crate) fn first_leader<'a>(&'a self, name: &'a ServiceName) -> &'a ServiceName {
+        let chain = std::iter::successors(Some(name), |it| self.services.get(*it)?.with.as_ref());
+        // A circle is an error of its own.
+        chain.take(self.services.len() + 1).last().unwrap_or(name)
+    }
+
+    /// Whether the service in `with` follows `service` too. Those behind the proxy did not choose to give way.
+    pub(crate) fn moves_with_leader(&self, service: &Service) -> bool {
+        let leader = service.with.as_ref().and_then(|it| self.services.get(it));
+        !service.https.is_empty()
+            || leader.is_some_and(|it| it.resources.iter().any(|it| matches!(it, Resource::Proxy(_))))
+    }
+
     /// Whether lost nodes are fenced, by a device or by their watchdog.
     #[must_use]
     pub fn has_fencing(&self) -> bool {

@@ -6,6 +6,8 @@ use crate::model::{Findings, NodeName};
 use crate::tools::node::NodeFacts;
 
 pub(crate) struct SpecRoles {
+    /// Derives what follows from other keys, before the rules run.
+    pub(crate) derive: fn(&mut Spec, &mut Findings),
     pub(crate) rules: &'static [&'static dyn SpecRules],
     /// Gives the volumes of a valid spec the lockstep and the profile that suit them.
     pub(crate) set_defaults: fn(&mut Spec),

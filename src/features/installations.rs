@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 
 use super::{
     backups, containers, controls, dependencies, directories, file_history, images, lockstep, mariadb, nfs, notify,
-    package_scratch, postgresql, program_files, rehearsal, samba, supervisor, tls, verify, watchdog,
+    package_scratch, postgresql, program_files, proxy, rehearsal, samba, supervisor, tls, verify, watchdog,
 };
 use crate::drill;
 use crate::tools::corosync::join_unit;
@@ -46,6 +46,7 @@ const ALL: &[Installation] = &[
     nfs::INSTALLATION,
     program_files::former_secrets::INSTALLATION,
     containers::INSTALLATION,
+    proxy::INSTALLATION,
     verify::program::INSTALLATION,
     backups::program::INSTALLATION,
     file_history::program::INSTALLATION,
@@ -68,6 +69,7 @@ const WITH_SETTINGS: &[Installation] = &[
     samba::INSTALLATION,
     nfs::INSTALLATION,
     containers::INSTALLATION,
+    proxy::INSTALLATION,
     backups::program::INSTALLATION,
     notify::program::INSTALLATION,
     watchdog::INSTALLATION,

@@ -34,6 +34,7 @@ mod pool_upgrade;
 pub mod postgresql;
 pub(crate) mod power;
 mod program_files;
+mod proxy;
 pub(crate) mod rehearsal;
 pub(crate) mod removal;
 pub(crate) mod retire;
@@ -82,6 +83,7 @@ use old_programs::OldPrograms;
 use other_databases::OtherDatabases;
 use pool_upgrade::PoolUpgrade;
 use program_files::FilesOfPrograms;
+use proxy::Proxies;
 use rehearsal::Rehearsals;
 use samba::SambaServers;
 use snapshots::Snapshots;
@@ -131,6 +133,7 @@ fn database(resource: &Resource) -> Option<&(dyn DatabaseRole + 'static)> {
         | Resource::Nfs(_)
         | Resource::Container(_)
         | Resource::Compose(_)
+        | Resource::Proxy(_)
         | Resource::Systemd(_)
         | Resource::Lsb(_)
         | Resource::Ocf(_) => None,
@@ -139,6 +142,7 @@ fn database(resource: &Resource) -> Option<&(dyn DatabaseRole + 'static)> {
 
 impl Roles for SpecRoles {
     const FILLED: &Self = &Self {
+        derive: proxy::backends::connect,
         rules: &[
             &postgresql::Servers,
             &MariadbServers,
@@ -162,6 +166,7 @@ impl Roles for SpecRoles {
             &SambaServers,
             &NfsServers,
             &Containers,
+            &Proxies,
             &Neighbours,
             &Notifications,
         ],
@@ -176,7 +181,7 @@ impl Roles for SpecRoles {
 }
 
 impl Roles for FileGenerators {
-    const FILLED: &Self = &Self(&[&MariadbServers, &SambaServers, &NfsServers, &Containers]);
+    const FILLED: &Self = &Self(&[&MariadbServers, &SambaServers, &NfsServers, &Containers, &Proxies]);
 }
 
 impl Roles for StateRoles {
@@ -225,6 +230,7 @@ impl Roles for PlanRoles {
             &FilesOfPrograms,
             &samba::assess_programs,
             &containers::assess_program,
+            &Proxies,
             &NfsServers,
             &MariadbServers,
             &OcfAgents,
@@ -265,6 +271,7 @@ impl Roles for PlanRoles {
             &Accounts,
             &FilesOfPrograms,
             &Containers,
+            &Proxies,
         ],
         node_checks: &[&postgresql::Servers, &Ipv6],
         install_order: &[&postgresql::Servers],
@@ -307,10 +314,11 @@ impl Roles for ReportRoles {
             &FilesOfPrograms,
             &Containers,
             &HealthChecks,
+            &Proxies,
             &Dependencies,
         ],
         reminders: &[&postgresql::Servers, &OtherDatabases, &VolumeAccess],
-        notices: &[&Supervisor, &Migrations, &HealthChecks, &OldPrograms, &Dependencies],
+        notices: &[&Supervisor, &Migrations, &HealthChecks, &Proxies, &OldPrograms, &Dependencies],
         parts: &[&Encryption, &Backups, &Verifications, &PoolUpgrade, &Images, &Snapshots, &Notifications, &Controls],
         removal: removal::add_status,
         other_manager: &rgmanager::RgmanagerStatus,

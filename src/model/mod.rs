@@ -43,8 +43,8 @@ pub use invalid_value::InvalidValue;
 pub use memo::Memo;
 pub use names::{
     AbsPath, AccountName, Address, AgentName, BackupName, ChannelName, ClusterName, ContainerName, DomainName,
-    FenceDeviceName, InvalidName, MailAddress, ModuleName, MountName, NodeName, PackageName, RepositoryPath,
-    ResourceId, ServiceName, ShareName, SharePath, SqlName, VariableName, VolumeName, canonical_host,
+    FenceDeviceName, HostName, HostPattern, InvalidName, MailAddress, ModuleName, MountName, NodeName, PackageName,
+    RepositoryPath, ResourceId, ServiceName, ShareName, SharePath, SqlName, VariableName, VolumeName, canonical_host,
 };
 pub use pacemaker_config::{
     Agent, DesiredGroup, Fencer, Gate, GateStrength, Operation, PacemakerConfig, Primitive, Relation, Role, Score,

@@ -293,6 +293,38 @@ name!(
 );
 
 name!(
+    /// A name that clients type into a browser.
+    HostName,
+    "host name",
+    "letters, digits and `-`, with `.` between the parts, and without `https://`, a port or a path; for other letters, write the form with `xn--`",
+    "^[A-Za-z0-9]([A-Za-z0-9.-]{0,252})$",
+    is_host_name,
+    as_typed
+);
+
+impl HostName {
+    fn as_typed(text: impl AsRef<str>) -> Result<Self, InvalidName> {
+        Self::new(canonical_host(text.as_ref()))
+    }
+}
+
+name!(
+    /// A host name, or all names directly below a domain.
+    HostPattern,
+    "host name",
+    "a name such as `wiki.example.com`, or `\"*.example.com\"` for all names directly below a domain",
+    "^(\\*\\.)?[A-Za-z0-9]([A-Za-z0-9.-]{0,252})$",
+    |s| is_host_name(s.strip_prefix("*.").unwrap_or(s)),
+    as_typed
+);
+
+impl HostPattern {
+    fn as_typed(text: impl AsRef<str>) -> Result<Self, InvalidName> {
+        Self::new(canonical_host(text.as_ref()))
+    }
+}
+
+name!(
     VariableName,
     "name of an environment variable",
     "letters, digits, `_`, `-` and `.`, starting with a letter or `_`, at most 200 characters",
@@ -319,6 +351,13 @@ fn is_name(s: &str, punctuation: &[u8], max_len: usize) -> bool {
 /// Whether `s` is one line without `forbidden` characters, and can be the name of a file.
 fn is_plain_text(s: &str, forbidden: &str) -> bool {
     !["", ".", ".."].contains(&s) && s == s.trim() && !s.contains(|c: char| c.is_control() || forbidden.contains(c))
+}
+
+/// The last part of an IP address is a number.
+fn is_host_name(s: &str) -> bool {
+    s.len() <= 253
+        && s.split('.').all(|part| is_word(part, b"-", 63) && !part.ends_with('-'))
+        && s.rsplit('.').next().is_some_and(|last| last.contains(|c: char| !c.is_ascii_digit()))
 }
 
 fn is_address(s: &str) -> bool {

@@ -64,6 +64,8 @@ pub struct DesiredGroup {
     /// The service's location rules for replica and network link health, by the node attribute that each one reads.
     pub gates: BTreeMap<String, Gate>,
     pub relations: BTreeSet<(Relation, ServiceName)>,
+    /// Whether the service in `with` moves if this one cannot run on its node.
+    pub moves_leader: bool,
     /// How much the service avoids the node of each service in `apartFrom`.
     pub avoidance: i32,
     /// The id of the constraint with which an adopted service already follows its gateway.

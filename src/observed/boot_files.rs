@@ -10,6 +10,7 @@ use super::{PlanContext, systemd_units};
 use crate::desired::lockstep::{self, AGENT_FILE, SCRIPT_FILE, unit_file, unit_name};
 use crate::desired::resources::container;
 use crate::desired::resources::nfs::CHECK_FILE;
+use crate::desired::resources::proxy;
 use crate::desired::resources::samba::PREPARE_FILE;
 use crate::desired::roles::Lockstep;
 use crate::desired::sections::mounts::MOUNT_MONITOR_FILE;
@@ -61,6 +62,7 @@ fn without_runtime(cx: &PlanContext<'_>, node: &NodeName, runtime: Runtime) -> O
         has(|it| matches!(it, Resource::Container(_) | Resource::Compose(_)))
             .then_some((container::PROGRAM, "its containers would not start")),
         has(|it| matches!(it, Resource::Samba(_))).then_some((PREPARE_FILE, "its Samba would not start")),
+        has(|it| matches!(it, Resource::Proxy(_))).then_some((proxy::PROGRAM, "its proxy would not start")),
     ];
     let programs = if runtime == Runtime::Agent { &of_agent[..] } else { &of_python };
     programs.iter().flatten().find_map(|&(path, effect)| {

@@ -11,6 +11,8 @@ use crate::model::{Finding, Findings, Located, Severity, SpecPath};
 /// Runs all validation rules on a spec, and sets the defaults that depend on them. Omits follow-up findings caused by
 /// spec entries that failed to parse.
 pub(super) fn check(parsed: &mut ParsedSpec, root: &YamlNode) -> Vec<Located> {
+    let mut derived = Findings::default();
+    (SpecRoles::get().derive)(&mut parsed.spec, &mut derived);
     let mut findings = desired::check_all(&parsed.spec);
     // A cluster may have to stay without lockstep, so the spec must also be valid without that default.
     if !findings.has_errors() && parsed.invalid.is_empty() {
@@ -24,6 +26,7 @@ pub(super) fn check(parsed: &mut ParsedSpec, root: &YamlNode) -> Vec<Located> {
     findings
         .0
         .into_iter()
+        .chain(derived.0)
         .filter(|finding| !follows_from(finding, &parsed.invalid))
         .map(|finding| Located { at: root.locate(&finding.path), finding })
         .collect()
@@ -53,7 +56,7 @@ pub(super) fn follows_from(finding: &Finding, invalid: &BTreeSet<SpecPath>) -> b
         "unknown-volume" => is_invalid("volumes"),
         "storage-disks" => has_invalid("nodes"),
         "unknown-mount" | "data-dir-not-on-mount" | "directory-not-on-mount" | "mariadb-data" => has_invalid("mounts"),
-        "unknown-service" => has_invalid("services"),
+        "unknown-service" | "no-proxy" | "unused-certificate" => has_invalid("services"),
         "samba-user" | "share-access" => is_invalid("accounts"),
         "image" if is_invalid("nodes") || has_invalid_fencing() => true,
         "unknown-domain" => has_invalid("failoverDomains"),

@@ -144,6 +144,8 @@ fn program_fake(name: &str) -> Option<Fake> {
         "change-program-file" => programs::files::change,
         "query-changes" => programs::files::query_changes,
         "check-samba-settings" => programs::checks::samba_settings,
+        "check-proxy-certificate" => programs::proxy::check_certificate,
+        programs::proxy::PROGRAM => programs::proxy::probe,
         "query-container-image" => programs::containers::query,
         "list-container-images" => programs::containers::list,
         "pull-container-image" => programs::containers::pull,

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use crate::model::{FileContents, SpecPath};
+use crate::model::{FileContents, HostName, SpecPath};
 
 /// Many files mount these paths of the node without `:ro`. A container works without them, and Debian 13 has no
 /// `/etc/timezone`. `launch.py` has the same list.
@@ -54,6 +54,9 @@ pub(crate) struct AppContainer {
     /// In the form of the resource `container`.
     #[serde(skip)]
     pub(crate) ports: Vec<(SpecPath, String)>,
+    /// The host names in its labels for Traefik.
+    #[serde(skip)]
+    pub(crate) routes: Vec<LabelledRoute>,
     pub(crate) command: Option<Vec<String>>,
     pub(crate) entrypoint: Option<Vec<String>>,
     pub(crate) environment: BTreeMap<String, String>,
@@ -87,6 +90,13 @@ pub(crate) struct AppContainer {
     pub(crate) is_job: bool,
     /// In seconds.
     pub(crate) stop_grace_period: u64,
+}
+
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) struct LabelledRoute {
+    pub(crate) name: HostName,
+    pub(crate) port: Option<u16>,
+    pub(crate) has_tls: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Serialize)]

@@ -1,6 +1,7 @@
 //! The resource `container`: a container of Podman.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -141,6 +142,18 @@ impl PortMapping {
         let ((outside, further), (inside, as_many)) = (range(outside)?, range(inside)?);
         let is_valid = further == as_many && ["tcp", "udp"].contains(&protocol);
         is_valid.then_some(Self { address, outside, inside, further, is_udp: protocol == "udp" })
+    }
+}
+
+impl fmt::Display for PortMapping {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let last = |first: u16| if self.further > 0 { format!("-{}", first + self.further) } else { String::new() };
+        match self.address {
+            Some(address) => SocketAddr::new(address, self.outside).fmt(f)?,
+            None => self.outside.fmt(f)?,
+        }
+        let protocol = if self.is_udp { "udp" } else { "tcp" };
+        write!(f, "{}:{}{}/{protocol}", last(self.outside), self.inside, last(self.inside))
     }
 }
 

@@ -16,6 +16,7 @@ pub(crate) mod nfs_client;
 pub(crate) mod ocf;
 pub(crate) mod permissions;
 pub(crate) mod postgresql;
+pub(crate) mod proxy;
 pub(crate) mod resource_type;
 pub(crate) mod samba;
 pub(crate) mod systemd;
@@ -37,6 +38,7 @@ pub use mount::MountResource;
 pub use nfs::Nfs;
 pub use ocf::Ocf;
 pub use postgresql::Postgresql;
+pub use proxy::Proxy;
 pub(crate) use resource_type::{FileAccess, LocatedSecret, ResourceType, StorageSections};
 pub use resource_type::{Operations, Timeouts};
 use resource_type::{SpecForm, WordOr};
@@ -119,6 +121,7 @@ resource_types! {
     "nfs" => Nfs(Nfs) read as Nfs,
     "container" => Container(Container) read as Container,
     "compose" => Compose(Compose) read as WordOr<Compose>,
+    "proxy" => Proxy(Proxy) read as Proxy,
     "systemd" => Systemd(Systemd) read as WordOr<Systemd>,
     "lsb" => Lsb(Lsb) read as WordOr<Lsb>,
     "ocf" => Ocf(Ocf) read as Ocf,

@@ -8,8 +8,9 @@ use serde::{Deserialize, Serialize};
 
 use super::images::Storage;
 use crate::desired::Mount;
+use crate::desired::resources::proxy::Backend;
 use crate::desired::resources::resource_type::SharedMounts;
-use crate::model::{DomainName, Interval, MountName, Relation, ServiceName, SpecPath};
+use crate::model::{DomainName, HostName, Interval, MountName, Relation, ServiceName, SpecPath};
 
 pub use crate::desired::resources::{Cidr, Ip, Lsb, MountResource, Ocf, Operations, Resource, Systemd, Timeouts};
 pub(crate) use crate::desired::resources::{FileAccess, StorageSections};
@@ -38,6 +39,10 @@ pub struct Service {
     /// them further keys, write only those: `mounts: {db: {path: /data}}`.
     #[serde(default, skip_serializing)]
     pub(crate) storage: Option<Storage>,
+    /// The host names under which browsers reach the service, each with the port behind it: `{wiki.example.com: 8080}`.
+    /// The service then runs with the one that has the `proxy`, and needs no `ip`. Clients cannot reach that port directly.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub https: BTreeMap<HostName, Backend>,
     /// The failover domain, which determines the nodes for this service. By default, the service may run on any node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failover_domain: Option<DomainName>,

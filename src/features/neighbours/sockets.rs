@@ -4,6 +4,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use super::role::DatabaseNeighbour;
 use crate::desired::Resource;
+use crate::desired::resources::proxy;
 use crate::desired::rules::services::ServiceResource;
 use crate::features::containers::mappings;
 use crate::model::SpecPath;
@@ -17,6 +18,10 @@ pub(crate) fn declared(entry: &ServiceResource<'_>) -> Option<Vec<(Socket, SpecP
     match entry.resource {
         Resource::Ip(_) | Resource::Mount(_) | Resource::Directory(_) => Some(Vec::new()),
         Resource::Systemd(_) | Resource::Lsb(_) | Resource::Ocf(_) => None,
+        Resource::Proxy(_) => {
+            let on_address = |address| proxy::PORTS.map(|port| (Socket::tcp(Some(address), port), entry.path.clone()));
+            Some(entry.earlier_addresses().flat_map(on_address).collect())
+        }
         // Its file cannot be read.
         Resource::Compose(it) if it.application.0.containers.is_empty() => None,
         resource if mappings::has_host_network(resource) => None,

@@ -105,6 +105,7 @@ impl SecretsOnNode<'_> {
             match entry.resource {
                 _ if !entry.service.is_omitted => {}
                 Resource::Samba(_) => used.push("/etc/bricklayer/samba".to_owned()),
+                Resource::Proxy(_) => used.push(crate::features::proxy::FOLDER.to_owned()),
                 Resource::Mariadb(_) => used.push(format!("/etc/bricklayer/mariadb/{}", entry.service_name)),
                 _ => used.extend(self.recorded(entry.service_name)?),
             }

@@ -7,6 +7,7 @@ use super::program::{self, RENEWAL_DAYS};
 use super::report::{Certificate, Generation, Purpose};
 use super::state::{ClusterTls, days_until};
 use super::{authorities, database, obstacles, steps};
+use crate::features::proxy;
 use crate::model::{
     Blocked, Cause, Difference, NodeName, Request, Risk, Rotation, Step, Subject, SubjectKind, UnknownReason, Verb,
     canonical_host,
@@ -47,6 +48,10 @@ impl Planner for Certificates {
                     [node.as_str(), machine.management(node)].map(canonical_host).into(),
                     found,
                 );
+            }
+            let served = proxy::names_of_cluster(cx.spec, node);
+            if !served.is_empty() {
+                issuer.assess(Purpose::Proxy, served, found);
             }
             if tls.is_wanted {
                 program::INSTALLATION.assess(cx, node, &steps::issued(Purpose::Gluster, node), found);
@@ -94,8 +99,10 @@ impl Issuer<'_> {
         let Self { cx, tls, signer, node } = *self;
         let (subject, current) = (steps::certificate(purpose, node), tls.nodes[node].certificates.get(purpose.word()));
         let others = current.iter().flat_map(|it| it.names.difference(&names));
+        // A spec without `tls` does not list the further names of a database.
+        let keeps_names = cx.spec.tls.is_none() && purpose != Purpose::Proxy;
         let kept: Vec<String> =
-            others.filter(|name| cx.spec.tls.is_none() || database::is_live_address(cx, name)).cloned().collect();
+            others.filter(|name| keeps_names || database::is_live_address(cx, name)).cloned().collect();
         names.extend(kept);
         let (verb, why) = match current.map(|current| self.reason_to_renew(&subject, current, &names)) {
             None => ("create", Difference::new("certificate", "with a new key")),

@@ -17,6 +17,7 @@ pub(crate) enum Purpose {
     Gluster,
     /// The status page of the controls.
     Page,
+    Proxy,
     /// `word` names the file, and `product` the subject of the certificate.
     Database {
         word: &'static str,
@@ -30,6 +31,7 @@ impl Purpose {
         match self {
             Self::Gluster => node.to_string(),
             Self::Page => "status page".to_owned(),
+            Self::Proxy => "web proxy".to_owned(),
             Self::Database { product, .. } => format!("{product} server"),
         }
     }
@@ -38,6 +40,7 @@ impl Purpose {
         match self {
             Self::Gluster => "glusterfs",
             Self::Page => "page",
+            Self::Proxy => "proxy",
             Self::Database { word, .. } => word,
         }
     }

@@ -202,6 +202,7 @@ fn settings(
         with: None,
         apart_from: BTreeSet::new(),
         needs_mounts: BTreeSet::new(),
+        https: BTreeMap::new(),
         gateway: None,
         resources,
     }

@@ -83,6 +83,7 @@ impl SpecBuilder<'_> {
             with: None,
             apart_from: BTreeSet::new(),
             needs_mounts: BTreeSet::new(),
+            https: BTreeMap::new(),
             gateway: None,
             resources,
         };

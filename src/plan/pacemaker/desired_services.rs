@@ -22,6 +22,7 @@ use crate::plan::roles::DependencySteps;
 use crate::plan::roles::PlanRoles;
 use crate::plan::roles::WatchdogWait;
 use crate::plan::{agent_secrets, gate_agent, mounts, volumes};
+use crate::tools::pacemaker::relations::moves_leader;
 use crate::tools::pacemaker::{DATABASE, link_attribute};
 
 /// The base location score of a node in a service's failover domain.
@@ -44,6 +45,9 @@ pub(super) fn add(
     let mut interfaces = BTreeSet::new();
     for (name, service) in cx.spec.present_services() {
         let mut group = group(cx, &times, name, service);
+        // A new service must not move the others because its replica on their node is ready a moment later.
+        let has_run = |it: &PacemakerState| it.state.owner(name.as_str()).is_some() || moves_leader(&it.cib, name);
+        group.moves_leader = cx.spec.moves_with_leader(service) && pacemaker.is_some_and(has_run);
         for link in link_monitors::interfaces(cx, pacemaker, name, service, found) {
             // A node with a link is better than one without. A node without a link is better than none.
             let gate = Gate { watcher: Some(pacemaker_ids::link(&link)), force: GateStrength::PreferUnlessClosed };
@@ -96,6 +100,7 @@ pub(crate) fn group(cx: &PlanContext<'_>, times: &FenceTimes, name: &ServiceName
         node_scores,
         gates: BTreeMap::new(),
         relations: service.relations().map(|(relation, other)| (relation, other.clone())).collect(),
+        moves_leader: false,
         avoidance: avoidance(cx.spec, service),
         adopted_gateway_rule: None,
         requested: BTreeMap::new(),

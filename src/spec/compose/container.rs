@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::loader::Project;
 use super::value::{KeyReader, Value};
-use super::{env_file, networks, options, ports, scalars, secrets, volumes};
+use super::{env_file, labels, networks, options, ports, scalars, secrets, volumes};
 use crate::desired::resources::application::{AppContainer, AppHealthCheck, RestartPolicy};
 
 /// systemd ends the stop of the whole application after 90 s.
@@ -41,6 +41,7 @@ pub(super) fn read(sections: &Sections<'_>, name: &str, keys: &KeyReader<'_>) ->
         healthcheck: keys.get("healthcheck").map(|it| healthcheck(&it)).unwrap_or_default(),
         restart: keys.get("restart").and_then(|it| restart(&it)).unwrap_or_default(),
         stop_grace_period: keys.get("stop_grace_period").and_then(|it| grace_period(&it)).unwrap_or(10),
+        routes: labels::read(keys),
         ..AppContainer::default()
     };
     if !networks::is_name(name) {
@@ -56,10 +57,7 @@ pub(super) fn read(sections: &Sections<'_>, name: &str, keys: &KeyReader<'_>) ->
     }
     // `dependencies` reads the first three, once it has all containers.
     keys.accept(&["depends_on", "links", "volumes_from", "expose"]);
-    keys.ignore(
-        &["labels", "label_file", "annotations"],
-        "no container can read them, because there is no Docker socket",
-    );
+    keys.ignore(&["label_file", "annotations"], "no container can read them, because there is no Docker socket");
     keys.ignore(&["develop", "attach"], "it is only for a terminal of `docker compose`");
     keys.ignore(&["platform"], "each node pulls the image for its own processor");
     keys.ignore(&["pull_refresh_after"], "to pull images again, change `refresh` in the spec");

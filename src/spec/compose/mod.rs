@@ -13,6 +13,7 @@ mod dotenv;
 mod env_file;
 mod folder;
 mod interpolation;
+mod labels;
 mod loader;
 mod merging;
 mod networks;

@@ -202,7 +202,8 @@ fn resolve(
         }
     };
     if ["docker.sock", "podman.sock", "containerd.sock"].iter().any(|it| Path::new(path).ends_with(it)) {
-        let hint = "leave this volume or this container out, in compose.override.yaml with `!override` or `!reset`";
+        let hint = "leave this volume or this container out, in compose.override.yaml with `!override` or `!reset`; \
+                    in place of a proxy that reads labels, give the service `https`";
         value.unsupported("there is no Docker socket, because only the cluster may start containers", hint);
         return None;
     }

@@ -102,6 +102,13 @@ pub fn id(service: &ServiceName, relation: Relation, other: &ServiceName) -> Str
     format!("{service}-{}-{other}", relation.key())
 }
 
+/// Whether the service in `with` of `service` leaves a node on which `service` cannot run.
+#[must_use]
+pub fn moves_leader(cib: &Cib, service: &ServiceName) -> bool {
+    cib::constraints(&cib.configuration)
+        .any(|it| it.get("rsc") == Some(service.as_str()) && it.get("influence") == Some("true"))
+}
+
 /// The constraints for the dependencies of `group`. An adopted service keeps those that it has in `live`.
 pub(super) fn constraints(live: &Element, group: &DesiredGroup) -> Vec<Element> {
     let existing = || cib::constraints(live).take_while(|_| group.adopted);
@@ -109,7 +116,7 @@ pub(super) fn constraints(live: &Element, group: &DesiredGroup) -> Vec<Element> 
         existing().filter(|it| Some(it.id()) == group.adopted_gateway_rule.as_deref()).cloned().collect();
     let (mut avoided, avoidance) = (0, if group.adopted { ADOPTED_AVOIDANCE } else { group.avoidance });
     for (relation, other) in &group.relations {
-        let new = constraint(&group.id, *relation, other, avoidance);
+        let new = constraint(group, *relation, other, avoidance);
         let kept: Vec<&Element> =
             existing().filter(|it| **it != new && Dependency::of(it) == Dependency::of(&new)).collect();
         if kept.is_empty() {
@@ -122,14 +129,15 @@ pub(super) fn constraints(live: &Element, group: &DesiredGroup) -> Vec<Element> 
     all
 }
 
-fn constraint(service: &ServiceName, relation: Relation, other: &ServiceName, avoidance: i32) -> Element {
+fn constraint(group: &DesiredGroup, relation: Relation, other: &ServiceName, avoidance: i32) -> Element {
+    let service = &group.id;
     let element = |name| Element::new(name).with("id", id(service, relation, other));
-    // With influence, a service that fails would move the other one.
+    // With influence, a service that fails moves the other one.
     let colocation = || {
         element("rsc_colocation")
             .with("rsc", service.as_str())
             .with("with-rsc", other.as_str())
-            .with("influence", "false")
+            .with("influence", (group.moves_leader && relation == Relation::With).to_string())
     };
     match relation {
         Relation::After => element("rsc_order").with("first", other.as_str()).with("then", service.as_str()),

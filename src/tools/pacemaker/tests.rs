@@ -36,6 +36,7 @@ fn config() -> PacemakerConfig {
     let service = DesiredGroup {
         relations: [].into(),
         avoidance: 1000,
+        moves_leader: false,
         adopted_gateway_rule: None,
         id: ServiceName::new("service01").unwrap(),
         adopted: false,

@@ -1,6 +1,7 @@
 //! Tests that take too long to run for every change. The scripts in `tests/soak` run them.
 
 mod addresses;
+mod applications;
 mod arbiter;
 mod backups;
 mod bad_disks;

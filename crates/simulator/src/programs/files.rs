@@ -20,7 +20,7 @@ fn current_run(node: &Node, resource: &str) -> Option<String> {
 pub fn query_secrets(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     let is_password = |path: &str| {
         let names: Vec<&str> = path.strip_prefix("/etc/bricklayer/").unwrap_or_default().split('/').collect();
-        matches!(names[..], ["mariadb", _, "passwords", _] | ["samba", "passwords", _])
+        matches!(names[..], ["mariadb", _, "passwords", _] | ["samba", "passwords", _] | ["proxy", "certificates", _])
     };
     let paths = world.nodes[at].files.keys().filter(|path| is_password(path) || call.args.contains(&path.as_str()));
     printed(paths.flat_map(|path| [path, "\n"]).collect::<String>())

@@ -5,4 +5,5 @@ pub(crate) mod checks;
 pub(crate) mod containers;
 pub(crate) mod files;
 pub(crate) mod mariadb;
+pub(crate) mod proxy;
 pub(crate) mod sockets;

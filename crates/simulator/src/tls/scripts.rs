@@ -37,7 +37,7 @@ pub(crate) fn query_tls(world: &mut World, at: &NodeName, _: &Call<'_>) -> Outpu
     }
     for (generation, authority) in authorities(node) {
         row(&["authority", &generation.to_string(), &authority.fingerprint, &authority.expires.to_string()]);
-        for name in ["glusterfs", "postgresql", "mariadb", "page"] {
+        for name in ["glusterfs", "postgresql", "mariadb", "page", "proxy"] {
             if let Some(own) = FakeCertificate::of(node, name).filter(|own| own.signer == authority.fingerprint) {
                 row(&["certificate", name, &generation.to_string(), &own.expires.to_string(), &own.names]);
             }

@@ -68,10 +68,10 @@ fn client<'a>(cx: &PlanContext<'a>, entry: &ServiceResource<'a>, node: &NodeName
     cx.spec.eligible_nodes(entry.service).into_iter().find(|it| *it != node && !has_firewall && can_probe(cx, it))
 }
 
-/// The TCP ports of a resource on `address`. Shares have checks of their own.
+/// The TCP ports of a resource on `address`. Shares and the proxy have checks of their own.
 fn ports(entry: &ServiceResource<'_>, seen: &RunningPrograms, address: IpAddr) -> Vec<u16> {
     let sockets: Vec<Socket> = match sockets::declared(entry) {
-        _ if matches!(entry.resource, Resource::Samba(_) | Resource::Nfs(_)) => Vec::new(),
+        _ if matches!(entry.resource, Resource::Samba(_) | Resource::Nfs(_) | Resource::Proxy(_)) => Vec::new(),
         Some(declared) => declared.into_iter().map(|(socket, _)| socket).collect(),
         None => {
             let port = entry.resource.settings().health_check(entry.service_name).and_then(|it| it.port());

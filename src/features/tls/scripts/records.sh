@@ -25,6 +25,7 @@ describe_files() {
   certificate postgresql '640 root:postgres'
   certificate mariadb '600 root:root'
   certificate page '600 root:root'
+  certificate proxy '600 root:root'
 }
 
 tls_cache=/run/bricklayer-tls-records

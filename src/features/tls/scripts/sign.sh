@@ -38,10 +38,10 @@ sign() (
   cat key certificate
 )
 
-# sign_leaf GENERATION DAYS NAME ALTERNATIVE_NAMES: the authorities follow, for clients that have only the root.
+# sign_leaf GENERATION DAYS NAME ALTERNATIVE_NAMES [USAGE]: the authorities follow, for clients that have only the root.
 sign_leaf() {
   sign "$1" "$2" "$3" 'basicConstraints = critical, CA:FALSE' 'keyUsage = critical, digitalSignature' \
-    'extendedKeyUsage = serverAuth, clientAuth' "subjectAltName = $4" || return
+    "extendedKeyUsage = ${5:-serverAuth, clientAuth}" "subjectAltName = $4" || return
   set -- "$tls_folder/authority-$1.pem"
   if is_deep "$1"; then certificates "$1"; else openssl x509 -in "$1"; fi
 }
@@ -49,8 +49,11 @@ sign_leaf() {
 # install_certificate USE GENERATION DAYS NAME ALTERNATIVE_NAMES: the key and the certificate are in one file, so that a
 # power cut cannot separate them.
 install_certificate() {
+  # The internet may reach the proxy, so GlusterFS must not accept its key.
+  if [ "$1" = proxy ]; then set -- "$@" serverAuth; fi
   text=$(shift && sign_leaf "$@")
   if [ "$1" = postgresql ]; then set -- "$1" 0640 root:postgres; else set -- "$1" 0600 root:root; fi
   printf '%s\n' "$text" | put "$tls_folder/$1.pem" "$2" "$3"
+  if [ "$1" = proxy ] && systemctl --quiet is-active bricklayer-proxy; then systemctl reload bricklayer-proxy; fi
 }
 

@@ -27,7 +27,7 @@ services:
       - ip: {address: 192.168.7.83/24}
       - compose: ./shop/compose.yaml
 ";
-const PDU: &str = "fenceDevices:
+pub(super) const PDU: &str = "fenceDevices:
   pdu:
     agent: fence_apc_snmp
     options: {ip: 10.9.0.100}
