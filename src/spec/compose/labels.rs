@@ -9,9 +9,9 @@ use crate::model::HostName;
 pub(super) fn read(keys: &KeyReader<'_>) -> Vec<LabelledRoute> {
     let Some(labels) = keys.get("labels") else { return Vec::new() };
     let texts =
-        labels.entries().into_iter().map(|(key, it)| (key.to_ascii_lowercase(), it.node.text().unwrap_or_default()));
+        labels.node.entries().iter().map(|it| (it.key.to_ascii_lowercase(), it.value.text().unwrap_or_default()));
     let all: BTreeMap<String, &str> = texts.collect();
-    if all.keys().any(|it| !it.starts_with("traefik.")) {
+    if !labels.is_map() || all.keys().any(|it| !it.starts_with("traefik.")) {
         labels.differs("`labels` has no effect", "no container can read them, because there is no Docker socket");
     }
     if all.get("traefik.enable").is_some_and(|it| it.eq_ignore_ascii_case("false")) {
@@ -29,7 +29,8 @@ pub(super) fn read(keys: &KeyReader<'_>) -> Vec<LabelledRoute> {
             "`https` passes every request for a name to one port, so the application must protect itself",
         );
     }
-    let exposed = keys.items("expose").iter().filter_map(|it| it.node.text()?.split('/').next()?.parse().ok()).min();
+    let exposed = keys.get("expose").into_iter().flat_map(|it| it.node.items());
+    let exposed: Option<u16> = exposed.filter_map(|it| it.text()?.split('/').next()?.parse().ok()).min();
     let routes = all.iter().filter(|(key, _)| is_rule(key)).flat_map(|(key, rule)| {
         let service = all.get(&format!("{}service", key.trim_end_matches("rule"))).map(|it| it.to_ascii_lowercase());
         let setting = |name: &str| {

@@ -10,7 +10,7 @@ use crate::spec::yaml_parser::{OVERRIDE, RESET};
 use crate::spec::yaml_tree::{YamlEntry, YamlMap, YamlNode, YamlValue};
 
 /// The keys of a service that can also be a list of `KEY=VALUE`, or of only keys.
-const MAPS: [&str; 4] = ["environment", "sysctls", "depends_on", "networks"];
+const MAPS: [&str; 5] = ["environment", "labels", "sysctls", "depends_on", "networks"];
 /// The keys of a service that can also have one item without a list.
 const LISTS: [&str; 5] = ["dns", "dns_search", "dns_opt", "env_file", "tmpfs"];
 /// The keys whose value replaces the earlier one as a whole.
