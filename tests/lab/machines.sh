@@ -12,10 +12,10 @@ readonly MACHINE_MEMORY_MIB=1024
 # The kernel's checks of its timers fail when QEMU waits for a processor. Its hardening only costs time here. With
 # random addresses, QEMU translates a program again each time it starts, which takes five times as long.
 readonly MACHINE_KERNEL_OPTIONS=(root=/dev/vda rw console=ttyS0 loglevel=5 net.ifnames=0 no_timer_check tsc=reliable
-  norandmaps mitigations=off init_on_alloc=0 audit=0 apparmor=0 cryptomgr.notests
+  norandmaps mitigations=off init_on_alloc=0 audit=0 cryptomgr.notests
   systemd.show_status=1 systemd.log_color=0)
 
-machine_system() { printf '%s/bookworm-machine' "$SYSTEMS"; }
+machine_system() { printf '%s/%s-machine' "$SYSTEMS" "$(release)"; }
 # In a system of its own, QEMU cannot conflict with this machine's packages.
 qemu_system() { printf '%s/trixie-qemu' "$SYSTEMS"; }
 
@@ -29,13 +29,12 @@ need_container() { ! node_is_machine "$1" || die "$1 is a virtual machine; 'lab 
 # Only a soak suite needs these systems, so they are installed when they are first used.
 machines_install() (
   local names
-  # shellcheck disable=SC2317 # system_install calls it
-  release() { printf bookworm; }
   [[ -n $(type -P mmdebstrap) ]] || die "mmdebstrap is not installed; run 'lab packages' first"
   mkdir -p "$SYSTEMS"
-  exec 7>"$(machine_system).lock"
+  exec 7>"$(qemu_system).lock"
   flock 7
   mapfile -t names < <(cluster_packages)
+  [[ $(release) == bookworm ]] || names+=(apparmor)
   # shellcheck disable=SC2317 # system_install calls it
   (release() { printf trixie; } && system_install "$(qemu_system)" qemu-system-x86)
   system_install "$(machine_system)" "${MACHINE_PACKAGES[@]}" "${names[@]}"
@@ -55,11 +54,12 @@ machine_setup() {
   dir=$(node_dir "$node")
   root=$dir/disk
   mount -o loop "$dir/vda.img" "$root"
-  cp -a "$(machine_system)/." "$root"
+  cp -a "$(<"$dir/lower")/." "$root"
   node_identity "$node" "$root"
   node_forget "$root"
   node_brick_mount "$root"
-  node_remove_unused_units "$root" ! -name '*udev*' ! -name '*modules-load*' ! -name 'kmod-*' ! -name '*logind*'
+  node_remove_unused_units "$root" ! -name '*udev*' ! -name '*modules-load*' ! -name 'kmod-*' ! -name '*logind*' \
+    ! -name 'apparmor*'
   node_units "$root"
   machine_addresses "$node" "$root"
   umount "$root"
@@ -123,7 +123,10 @@ tsc_khz() { awk '$1 == "bogomips" { printf "%d", $3 * 500; exit }' /proc/cpuinfo
 
 # The default processor is the fastest to emulate. With `rdrand`, the first SSH login does not wait for entropy.
 machine_start() {
-  local node=$1 dir=$2 devices qemu libraries kernels=("$(machine_system)"/boot/vmlinuz-*)
+  local node=$1 dir=$2 devices qemu libraries system kernels apparmor=0
+  system=$(<"$dir/lower")
+  kernels=("$system"/boot/vmlinuz-*)
+  [[ ! -e $system/usr/sbin/apparmor_parser ]] || apparmor=1
   qemu=$(qemu_system)
   libraries=$qemu/usr/lib/x86_64-linux-gnu
   mapfile -t devices < <(machine_devices "$node")
@@ -138,8 +141,8 @@ machine_start() {
       "$qemu/usr/bin/qemu-system-x86_64" -L "$qemu/usr/share/qemu" -L "$qemu/usr/share/seabios" \
       -name "$dir/machine" -nodefaults -no-user-config -display none -serial stdio -monitor "pipe:$dir/monitor" \
       -accel tcg -cpu qemu64,+rdrand -smp 1 -m "$MACHINE_MEMORY_MIB" "${devices[@]}" \
-      -kernel "${kernels[0]}" -initrd "$(machine_system).initrd" \
-      -append "${MACHINE_KERNEL_OPTIONS[*]} tsc_early_khz=$(tsc_khz)"
+      -kernel "${kernels[0]}" -initrd "$system.initrd" \
+      -append "${MACHINE_KERNEL_OPTIONS[*]} apparmor=$apparmor tsc_early_khz=$(tsc_khz)"
   ) </dev/null >>"$dir/console.log" 2>&1 &
   await 10 node_is_running "$node" || die "$node did not start; see $dir/console.log"
 }
