@@ -4,13 +4,14 @@ import base64
 import contextlib
 import io
 import os
+import socket
 import tempfile
 import unittest
 from dataclasses import replace
 from pathlib import Path
 from unittest import mock
 
-from bricklayer_node.containers import firewall, hosts, launch, networks, podman, settings, storage
+from bricklayer_node.containers import apparmor, firewall, hosts, launch, networks, podman, settings, storage
 from bricklayer_node.containers.application import outdated, with_images
 from bricklayer_node.containers.jobs import JobRecord
 
@@ -85,6 +86,15 @@ class Copies(InFolder):
         kept = [it.read_text() for it in self.folder.glob("compose/replaced/*/project/conf/*")]
         self.assertCountEqual(kept, ["of the program", "old"])
 
+    def test_an_empty_folder_is_created_but_not_behind_a_link(self):
+        conf, outside = self.prepare({"a": b"file"}), self.folder / "outside"
+        outside.mkdir()
+        (conf / "link").symlink_to(outside)
+        with mock.patch("os.chown"), contextlib.redirect_stdout(io.StringIO()):
+            storage.Storage(str(self.folder)).make_folders([], {"web": ["conf/a", "conf/b/c", "conf/link/d"]})
+        self.assertTrue((conf / "a").is_file() and (conf / "b/c").is_dir())
+        self.assertEqual(list(outside.iterdir()), [])
+
     def test_a_copy_is_executable_if_the_file_of_the_user_is(self):
         def executable(files, names):
             conf = self.prepare(files, names and [f"conf/{it}" for it in names])
@@ -153,6 +163,20 @@ class Copies(InFolder):
         image = IMAGE._replace(volumes=["/a", "/a/b/c", "/a/own", "/a/t/d", "/ab", "/h/e"])
         uses = storage.uses(definition("mq", volumes=volumes, tmpfs={"/a/t": []}), image)
         self.assertEqual([it.source for use in uses for it in storage.nested_volumes(use)], ["project/a/b/c"])
+
+
+class Starts(unittest.TestCase):
+    def test_only_a_container_that_would_get_the_profile_of_podman_gets_ours(self):
+        option = "--security-opt=no-new-privileges"
+        self.assertTrue(all(apparmor.is_needed([it]) for it in (option, f"{option}=true", f"{option}:true")))
+        for others in ([], [f"{option}=false"], [option, "--privileged"], [option, "--security-opt=apparmor=mine"]):
+            self.assertFalse(apparmor.is_needed(others), others)
+
+    def test_a_port_on_loopback_is_not_taken_from_a_program(self):
+        with socket.create_server(("127.0.0.1", 0)) as server:
+            port = f"127.0.0.1:{server.getsockname()[1]}:80/tcp"
+            self.assertRaisesRegex(OSError, "already in use", firewall.check_local_ports, port)
+        firewall.check_local_ports(port)
 
 
 class Hosts(InFolder):

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use tempfile::NamedTempFile;
 
 use super::CliError;
-use crate::desired::resources::application::{MODE_MARKS, is_executable};
+use crate::desired::resources::application::{EMPTY_MARK, MODE_MARKS, is_executable};
 use crate::desired::{self, Spec, TransportSpec};
 use crate::model::{KEPT_SECRETS, SecretRef, StoredFiles};
 use crate::spec::{self, SpecFolder};
@@ -82,7 +82,11 @@ impl Checkout {
         let other_mode = local.keys().filter(|it| is_executable(&local, it) != is_executable(&sources, it));
         let other_mode: BTreeSet<PathBuf> = other_mode.map(|it| folder.join(it)).collect();
         files.retain(|(path, bytes)| fs::read(path).ok().as_ref() != Some(bytes) || other_mode.contains(path));
+        files.retain(|(path, _)| !(path.ends_with(EMPTY_MARK) && path.with_file_name("").is_dir()));
+        let is_unused = |folder: &&Path| !sources.keys().any(|it| it.starts_with(folder));
         let surplus = local.keys().filter(|it| !sources.contains_key(*it));
+        let surplus =
+            surplus.map(|it| it.parent().filter(|_| it.ends_with(EMPTY_MARK)).filter(is_unused).unwrap_or(it));
         let surplus = surplus.map(|it| folder.join(it)).filter(|it| it.exists()).collect();
         Ok(Self { spec, files, surplus, missing, file: file.to_owned() })
     }

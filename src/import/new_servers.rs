@@ -165,7 +165,7 @@ impl SpecStart {
                 .chain(&it.neighbours)
                 .chain(&it.controller_address)
         });
-        Surroundings { network, neighbours: machines.copied().collect(), size: None }
+        Surroundings { network, neighbours: machines.copied().collect(), ..Surroundings::default() }
     }
 
     fn add_fence_device(&mut self, names: &[String], servers: &[NewServer]) {

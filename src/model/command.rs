@@ -127,6 +127,17 @@ pub enum Stdin {
         /// Their paths on that node.
         paths: Vec<AbsPath>,
     },
+    /// No input, but a file of any size from another node. It is at the same path when the command starts, and the
+    /// command has to remove it.
+    LargeFile {
+        /// The node from which the file is copied.
+        node: NodeName,
+        /// The path of the file on both nodes.
+        path: String,
+        /// It creates the file on that node, which keeps it only for the copy.
+        #[serde(skip)]
+        writer: Arc<Command>,
+    },
     /// A new version of the spec, with its secrets.
     Spec {
         #[serde(skip)]
@@ -295,6 +306,7 @@ impl fmt::Display for Stdin {
             Self::Concealed { .. } => f.write_str("settings with secrets"),
             Self::Verifier { password, .. } => write!(f, "a hash of {password}"),
             Self::FileOf { node, path } => write!(f, "{path} of {node}"),
+            Self::LargeFile { node, path, .. } => write!(f, "{path} of {node}"),
             Self::FilesOf { node, .. } => write!(f, "files of {node}"),
             Self::Spec { .. } => f.write_str("the spec and its secrets"),
             Self::SpecChecksum { .. } => f.write_str("a checksum of the spec and its secrets"),

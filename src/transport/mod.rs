@@ -11,6 +11,7 @@ mod from_node;
 mod local;
 mod overload;
 mod quote;
+mod relay;
 mod shell_process;
 mod ssh;
 

@@ -18,6 +18,7 @@ use rustix::fs::{Mode, OFlags};
 use tokio::time::Instant;
 
 use super::Transport;
+use super::relay::Relay;
 use crate::input::{self, InputKind};
 use crate::model::{
     AbsPath, Command, EMBEDDED_AGENT, Failure, Lease, NodeName, Outcome, Output, Program, SecretError, SecretForm,
@@ -45,6 +46,23 @@ impl WithSecrets {
         if commands.iter().all(|command| command.stdin.text().is_some()) {
             return self.inner.run(node, commands, lease).await;
         }
+        if !commands.iter().any(|command| matches!(command.stdin, Stdin::LargeFile { .. })) {
+            return self.run_with_input(node, commands, lease).await;
+        }
+        let mut outcomes = Vec::new();
+        for command in commands {
+            match &command.stdin {
+                Stdin::LargeFile { node: from, path, writer } => {
+                    let relay = Relay { transport: &*self.inner, from, to: node, path, lease };
+                    outcomes.push(relay.run(writer, command).await);
+                }
+                _ => outcomes.extend(self.run_with_input(node, std::slice::from_ref(command), lease).await),
+            }
+        }
+        outcomes
+    }
+
+    async fn run_with_input(&self, node: &NodeName, commands: &[Command], lease: Option<&Lease>) -> Vec<Outcome> {
         let files = self.read_remote_files(commands).await;
         let (mut complete, mut errors) = (Vec::new(), BTreeMap::new());
         for (index, command) in commands.iter().enumerate() {
@@ -102,6 +120,7 @@ impl WithSecrets {
             |path: &PathBuf| fs::read(path).map_err(|error| SecretError::Unreadable(path.clone(), reason(&error)));
         Ok(Stdin::Text(match stdin {
             Stdin::Nothing | Stdin::Text(_) | Stdin::Package | Stdin::Concealed { .. } => return Ok(stdin.clone()),
+            Stdin::LargeFile { .. } => return Ok(Stdin::Nothing),
             Stdin::Secret(secret) => read(secret)?,
             Stdin::Verifier { password, salt } => scram::hash(&read_line(password, &self.folder)?, salt.as_deref()),
             Stdin::FileOf { .. } => remote()?.trim().to_owned(),

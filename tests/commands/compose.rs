@@ -102,3 +102,34 @@ fn each_edit_shows_in_the_plan_without_its_values_and_an_earlier_version_comes_b
     assert!(folder.error("service exec app -- id").contains("`--container` among db, web"));
     assert!(folder.error("service logs app -c wep").contains("`web`"));
 }
+
+#[test]
+fn init_finds_each_compose_file_once_and_its_empty_folders_come_back_with_the_spec() {
+    let folder = Folder::new();
+    let path = |name: &str| folder.0.path().join(name);
+    fs::remove_file(path("bricklayer.yaml")).unwrap();
+    assert!(folder.error("init --template compose").contains("`--compose FILE`"));
+    assert!(!path("bricklayer.yaml").exists());
+    let text = "services: {web: {image: web, ports: ['80:80'], volumes: [./conf:/conf]}}";
+    for name in ["wiki/docker-compose.yml", "My #1/compose.yaml"] {
+        fs::create_dir_all(path(name).with_file_name("conf/log")).unwrap();
+        folder.write(name, text);
+    }
+    assert!(folder.error("init --template compose").contains("--compose ./wiki/docker-compose.yml"));
+    assert!(folder.error("init --template compose wiki/docker-compose.yml").contains("write `--compose wiki/"));
+    folder.run("init --compose wiki", 0);
+    assert!(folder.error("init --compose wiki/docker-compose.yml").contains("already has"));
+    folder.run("init --template compose", 0);
+    let spec = fs::read_to_string(path("bricklayer.yaml")).unwrap();
+    let parts = ["\n  wiki:\n", "compose: ./wiki/docker-compose.yml", "compose: \"./My #1/compose.yaml\"", "7.84/24"];
+    assert!(parts.iter().all(|it| spec.contains(it)) && !spec.contains("postgresql"), "{spec}");
+    folder.run("apply --yes", 0);
+
+    fs::rename(path("wiki/conf/log"), path("wiki/conf/new")).unwrap();
+    assert!(stdout_on_one_line(&folder.run("plan", 2), 2).contains("web: empty folders"));
+    folder.run("apply --yes --allow disruptive", 0);
+    folder.run("spec restore --to 1", 0);
+    assert!(path("wiki/conf/log").is_dir() && !path("wiki/conf/new").exists());
+    folder.run("apply --yes --allow disruptive", 0);
+    folder.run("plan", 0);
+}

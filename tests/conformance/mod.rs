@@ -220,6 +220,10 @@ const SCRIPTS_WITHOUT_STEPS: &[&str] = &[
     "query-container-image",
     "list-container-images",
     "pull-container-image",
+    "save-container-image",
+    "load-container-image",
+    "read-part",
+    "write-part",
     // They need containers. `tests/scripts` tests them, and `tests/soak/compose` runs them.
     "query-application",
     "query-forwarding",

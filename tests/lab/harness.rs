@@ -86,6 +86,12 @@ impl Lab {
         Self::boot(nodes, Release::Bookworm, &["--machine"])
     }
 
+    /// Boots virtual machines with Debian 13, which run `AppArmor`.
+    #[track_caller]
+    pub fn up_machines_with_apparmor(nodes: &[&str]) -> Self {
+        Self::boot(nodes, Release::Trixie, &["--machine"])
+    }
+
     /// Boots nodes of another Debian release with `GlusterFS` installed.
     #[track_caller]
     pub fn up_with(release: Release, nodes: &[&str]) -> Self {

@@ -12,7 +12,7 @@ from dataclasses import replace
 from .. import snapshots
 from ..commands import RESTART_IS_USELESS, TRY_LATER, one_line, within
 from ..files import replace_file
-from . import firewall, hosts, networks, podman, settings
+from . import firewall, hosts, networks, outgoing, podman, settings
 from .container import Container
 from .jobs import JobRecord
 from .launch import Launch, Site
@@ -48,7 +48,7 @@ def with_images(container: Definition, all: dict[str, Definition], images: dict[
 class Application:
     def __init__(self, site: Site) -> None:
         self.site = site
-        self.settings = Settings("", {}, [], {})
+        self.settings = Settings("", {}, [], {}, {})
         self.containers: dict[str, Container] = {}
         self.addresses = networks.Addresses(site.service)
         self.lock = threading.Lock()
@@ -63,8 +63,8 @@ class Application:
             by_name = podman.inspect(it.image for it in new.containers.values())
             images = {name: by_name[it.image] for name, it in new.containers.items()}
             wanted = {name: with_images(it, new.containers, images) for name, it in new.containers.items()}
-            new_modes = [name for name, it in self.settings.executables.items() if new.executables.get(name, it) != it]
-            changed = outdated({name: it.definition for name, it in self.containers.items()}, wanted, new_modes)
+            new_files = self.settings.with_other_files(new)
+            changed = outdated({name: it.definition for name, it in self.containers.items()}, wanted, new_files)
             firewall.install()
             if not self.containers:
                 self.keep(new)
@@ -81,7 +81,9 @@ class Application:
             snapshots.take_before_update(storage.root.parent, checksum)
             # A program can write its files while it stops.
             storage.copy(volumes, new.executables)
+            storage.make_folders(volumes, new.folders)
             attachments = self.addresses.attach(wanted)
+            outgoing.install(self.site.service, networks.sources(wanted, attachments))
             everyone = [it for own in attachments.values() for it in own]
             for name, container in self.containers.items():
                 container.set_neighbours(hosts.entries(attachments[name], everyone))
@@ -150,3 +152,4 @@ class Application:
 def clean(service: str) -> None:
     """Podman still has the containers of a program that was killed, and their ports."""
     podman.remove(*podman.podman("ps", "--all", "--quiet", f"--filter=label={podman.LABEL}={service}").split())
+    outgoing.install(service, {})

@@ -12,6 +12,7 @@ from pathlib import Path
 
 from ..commands import run, succeeds
 from ..files import locked, read_text, replace_file
+from . import outgoing
 from .podman import podman
 
 TABLE = ("inet", "bricklayer-containers")
@@ -96,10 +97,29 @@ def is_lost() -> bool:
 def repair() -> None:
     print("the firewall has lost the rules for containers: adding them again")
     install()
+    outgoing.restore()
     podman("network", "reload", "--all")
     forget_flows(
         *(it for unit in PORT_FILES for file in Path("/").glob(unit) for it in PUBLISHED.findall(read_text(file)))
     )
+
+
+def check_local_ports(*ports: str) -> None:
+    """Podman reserves no port. One on an address that all programs share would take the clients of another one.
+
+    Each port has the form of Podman's `--publish`.
+    """
+    for address, outside, inside in (it.rsplit(":", 2) for it in ports if it.startswith(("127.0.0.1:", "0.0.0.0:"))):
+        first, _, last = outside.partition("-")
+        is_udp = inside.endswith("/udp")
+        for port in range(int(first), int(last or first) + 1):
+            with socket.socket(type=socket.SOCK_DGRAM if is_udp else socket.SOCK_STREAM) as probe:
+                # Connections that have just ended are no obstacle.
+                probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, not is_udp)
+                try:
+                    probe.bind((address, port))
+                except OSError as error:
+                    raise OSError(f"{address}:{port} cannot be published: {error.strerror}") from None
 
 
 def forget_flows(*ports: str) -> None:

@@ -23,7 +23,9 @@ class JobRecord(NamedTuple):
     def of(cls, name: str, all: dict[str, Definition], root: Path) -> JobRecord:
         """A job runs again if it changes, or a container that waits for it."""
         waiting = [it for it in all.values() if it.depends_on.get(name, {}).get("condition") == "completed"]
-        text = json.dumps([asdict(it) for it in (all[name], *waiting)], sort_keys=True)
+        # The records of earlier releases must stay valid.
+        fields = [{key: it for key, it in asdict(own).items() if key != "outgoing"} for own in (all[name], *waiting)]
+        text = json.dumps(fields, sort_keys=True)
         return cls(root / "completed" / name, hashlib.sha256(text.encode()).hexdigest())
 
     def is_complete(self) -> bool:

@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from ..commands import Word
 from ..files import read_json, replace_file
-from . import firewall, hosts
+from . import apparmor, firewall, hosts
 from .jobs import JobRecord
 from .networks import Attachment
 from .podman import LABEL, Image, in_image, podman
@@ -74,6 +74,7 @@ class Launch(NamedTuple):
         }
         lines = (f"{name}\n" if name in long else f"{name}={it}\n" for name, it in definition.environment.items())
         replace_file(folder / "variables", "".join(lines), 0o600)
+        firewall.check_local_ports(*(it.partition("=")[2] for it in definition.ports))
         podman(*self.arguments(folder), wrapper=self.group_wrapper(), variables=long)
         firewall.forget_flows(*(it.partition("=")[2] for it in definition.ports))
         return int((folder / "pid").read_text())
@@ -93,6 +94,7 @@ class Launch(NamedTuple):
         for key, options in definition.options.items():
             yield from (it.replace("host-gateway", gateway) if key == "extra_hosts" else it for it in options)
         yield from self.capabilities_of_docker()
+        yield from apparmor.options_for([it for own in definition.options.values() for it in own])
         if definition.user:
             yield f"--user={definition.user}"
         if definition.entrypoint is not None:

@@ -85,6 +85,12 @@ class Attachment(NamedTuple):
         return f"--network={self.network.name}:{','.join(settings)}"
 
 
+def sources(all: dict[str, Definition], attachments: dict[str, list[Attachment]]) -> dict[str, str]:
+    """The outgoing address of each subnet that has one."""
+    pairs = ((it, pair) for it in all.values() for pair in zip(it.networks, attachments[it.name]))
+    return {str(own.network.subnet): it.outgoing[name] for it, (name, own) in pairs if name in it.outgoing}
+
+
 class Addresses:
     """A container keeps its address while the application runs, because nginx and others look a name up only once."""
 

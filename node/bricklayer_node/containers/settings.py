@@ -40,6 +40,8 @@ class Definition:
     files: dict[str, str] = field(default_factory=dict)
     secrets: dict[str, dict[str, Any]] = field(default_factory=dict)
     networks: dict[str, dict[str, Any]] = field(default_factory=dict)
+    # The address from which connections leave the node, by network.
+    outgoing: dict[str, str] = field(default_factory=dict)
     depends_on: dict[str, dict[str, Any]] = field(default_factory=dict)
     healthcheck: dict[str, Any] = field(default_factory=dict)
 
@@ -50,6 +52,13 @@ class Settings(NamedTuple):
     secrets: list[str]
     # The executable ones among the `files` of each container. Settings of earlier releases do not have this.
     executables: dict[str, list[str]]
+    # The same for the empty folders among them.
+    folders: dict[str, list[str]]
+
+    def with_other_files(self, new: Settings) -> list[str]:
+        """The containers for which `new` has other modes or other empty folders."""
+        pairs = ((self.executables, new.executables), (self.folders, new.folders))
+        return [name for before, after in pairs for name, it in before.items() if after.get(name, it) != it]
 
     def without(self, names: Collection[str]) -> Settings:
         lines = (f"{it}\n" for it in self.text.split("\n")[:-1] if it.partition("\t")[0] not in names)
@@ -75,4 +84,4 @@ def parse(service: str, text: str) -> Settings:
     if not is_known:
         raise OSError(earlier_version(service))
     containers = {name: Definition(name, **it) for name, it in fields.items()}
-    return Settings(text, containers, common["secrets"], common.get("executable", {}))
+    return Settings(text, containers, common["secrets"], common.get("executable", {}), common.get("folders", {}))

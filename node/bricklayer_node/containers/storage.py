@@ -175,6 +175,18 @@ class Storage:
             replace_file(self.record, json.dumps(new), 0o600)
         self.follow_modes(files, modes)
 
+    def make_folders(self, all: list[Use], folders: dict[str, list[str]]) -> None:
+        """Creates the user's empty folders, unless the storage has anything with their names."""
+        for path in sorted({f"project/{it}" for own in folders.values() for it in own}):
+            users = [it for it in all if PurePosixPath(path).is_relative_to(it.source)]
+            if not os.path.lexists(self.root / path):
+                try:
+                    with self.parent(f"{path}/", owner(users)):
+                        pass
+                # A container may have put a link or a file above it, and a full image must not prevent the start.
+                except OSError as error:
+                    print(f"the folder {path} cannot be created: {error}")
+
     def follow_modes(self, files: dict[str, bytes], modes: dict[str, bool]) -> None:
         """Repeats a `chmod` of the user. A script that an earlier release has made executable stays so."""
         old = read_json(self.modes)

@@ -19,6 +19,9 @@ pub(crate) const SYSTEM_PATHS: [&str; 3] = ["/etc/localtime", "/etc/timezone", "
 /// A file of a stored spec is executable if it begins with `#!`. An entry for it in this folder reverses that.
 pub(crate) const MODE_MARKS: &str = ".modes";
 
+/// A stored spec has only files, so this one stands for the empty folder that it is in. No container gets it.
+pub(crate) const EMPTY_MARK: &str = ".bricklayer-empty";
+
 pub(crate) fn is_executable(stored: &FileContents, path: &Path) -> bool {
     stored.get(path).is_some_and(|it| it.starts_with(b"#!")) != stored.contains_key(&Path::new(MODE_MARKS).join(path))
 }
@@ -57,6 +60,9 @@ pub(crate) struct AppContainer {
     /// The host names in its labels for Traefik.
     #[serde(skip)]
     pub(crate) routes: Vec<LabelledRoute>,
+    /// The ports that the file lists for a container in the network of the node, each with whether it is of UDP.
+    #[serde(skip)]
+    pub(crate) host_ports: BTreeSet<(u16, bool)>,
     pub(crate) command: Option<Vec<String>>,
     pub(crate) entrypoint: Option<Vec<String>>,
     pub(crate) environment: BTreeMap<String, String>,
@@ -78,6 +84,9 @@ pub(crate) struct AppContainer {
     /// Those of `files` that are executable.
     #[serde(skip)]
     pub(crate) executables: BTreeSet<String>,
+    /// The empty folders within the folders that `volumes` name, by their relative path.
+    #[serde(skip)]
+    pub(crate) folders: BTreeSet<String>,
     /// Its `secrets` and `configs`, by their path in the container.
     pub(crate) secrets: BTreeMap<String, AppSecret>,
     /// `host`, `none` or `service:NAME`, in place of `networks`.
@@ -137,6 +146,9 @@ pub(crate) struct AppNetwork {
     pub(crate) gateway: Option<Ipv4Addr>,
     pub(crate) aliases: BTreeSet<String>,
     pub(crate) address: Option<Ipv4Addr>,
+    /// The address from which its connections leave the node, with the key that asks for it.
+    #[serde(skip)]
+    pub(crate) source: Option<(Ipv4Addr, SpecPath)>,
 }
 
 #[derive(Clone, PartialEq, Eq, Serialize)]

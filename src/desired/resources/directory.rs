@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::permissions::{FileMode, ownership};
+use super::permissions::{FileMode, FileOwner, ownership};
 use super::resource_type::{FileAccess, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts};
 use crate::desired::{Mount, MountState};
-use crate::model::{AbsPath, AccountName, Agent, MountName, ResourceId, ServiceName, SpecPath};
+use crate::model::{AbsPath, Agent, MountName, ResourceId, ServiceName, SpecPath};
 
 /// A directory on a volume. Each start of the service creates it if it is missing, and sets its owner and mode. The files
 /// in it stay as they are. List it after its mount, and before the program that needs it.
@@ -23,12 +23,12 @@ use crate::model::{AbsPath, AccountName, Agent, MountName, ResourceId, ServiceNa
 pub struct DirectoryResource {
     /// The path of a mount, or one below it: `/srv/www/uploads`. Missing parents are created for root.
     pub path: AbsPath,
-    /// The user that owns the directory. The default is `root`.
+    /// The user that owns the directory, by name or by id: `1000`. The default is `root`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub owner: Option<AccountName>,
-    /// The group of the directory: `www-data`. The default is the primary group of its owner.
+    pub owner: Option<FileOwner>,
+    /// The group of the directory: `www-data`. The default is the primary group of its owner, or the same id.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub group: Option<AccountName>,
+    pub group: Option<FileOwner>,
     /// The permissions. The default is `0755`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mode: Option<FileMode>,

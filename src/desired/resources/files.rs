@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::permissions::FileMode;
-use crate::model::{AbsPath, AccountName, SecretRef, Stdin};
+use super::permissions::{FileMode, FileOwner};
+use crate::model::{AbsPath, SecretRef, Stdin};
 
 pub type ProgramFiles = BTreeMap<AbsPath, ProgramFile>;
 
@@ -25,12 +25,12 @@ pub struct ProgramFile {
     /// A reference to the text, in place of `content`: `{file: ./site.key}`. No plan or log shows it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub secret: Option<SecretRef>,
-    /// The user that owns the file: `www-data`. The default is `root`.
+    /// The user that owns the file, by name or by id: `www-data`. The default is `root`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub owner: Option<AccountName>,
-    /// The group of the file: `www-data`. The default is the primary group of its owner.
+    pub owner: Option<FileOwner>,
+    /// The group of the file: `www-data`. The default is the primary group of its owner, or the same id.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub group: Option<AccountName>,
+    pub group: Option<FileOwner>,
     /// The permissions. The default is `0644`. For a secret, it is `0600`, or `0640` with a `group`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub mode: Option<FileMode>,

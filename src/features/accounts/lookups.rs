@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::commands::{self, AccountIds, NodeAccounts, Principal};
 use crate::desired::database::DatabaseFiles;
+use crate::desired::resources::permissions::FileOwner;
 use crate::desired::{Account, Resource, Service, Spec};
 use crate::model::{AccountName, NodeName, Observed, Query};
 use crate::observed::PlanContext;
@@ -24,9 +25,16 @@ fn pair(owner: Option<&AccountName>, group: Option<&AccountName>) -> impl Iterat
     owner.map(|it| Principal::User(it.to_string())).into_iter().chain(group.map(|it| Principal::Group(it.to_string())))
 }
 
+/// An id needs no account.
+fn named(owner: Option<&FileOwner>, group: Option<&FileOwner>) -> impl Iterator<Item = Principal> + use<> {
+    pair(owner.and_then(FileOwner::name), group.and_then(FileOwner::name))
+}
+
 fn of_directories(service: &Service) -> impl Iterator<Item = Principal> {
     service.resources.iter().flat_map(|resource| match resource {
-        Resource::Directory(it) => pair(it.owner.as_ref(), it.group.as_ref()),
+        Resource::Directory(it) => {
+            pair(it.owner.as_ref().and_then(FileOwner::name), it.group.as_ref().and_then(FileOwner::name))
+        }
         Resource::Samba(it) => pair(None, it.group.as_ref()),
         _ => pair(None, None),
     })
@@ -51,7 +59,7 @@ pub(super) fn named_on(spec: &Spec, node: &NodeName) -> BTreeSet<Principal> {
     let mut all: BTreeSet<Principal> = groups.map(|name| Principal::Group(name.to_string())).collect();
     for (_, service) in spec.present_services().filter(|(_, service)| spec.eligible_nodes(service).contains(&node)) {
         let files = service.resources.iter().flat_map(|resource| resource.settings().files().values());
-        all.extend(files.flat_map(|it| pair(it.owner.as_ref(), it.group.as_ref())).chain(of_directories(service)));
+        all.extend(files.flat_map(|it| named(it.owner.as_ref(), it.group.as_ref())).chain(of_directories(service)));
     }
     all
 }

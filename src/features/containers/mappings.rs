@@ -7,7 +7,7 @@ use std::path::Path;
 use crate::desired::resources::Container;
 use crate::desired::resources::container::PortMapping;
 use crate::desired::rules::services::{ServiceResource, all_resources};
-use crate::desired::{Cidr, Resource, Spec};
+use crate::desired::{Cidr, Resource, Service, Spec};
 use crate::model::{AbsPath, SpecPath};
 use crate::tools::node::programs::Socket;
 
@@ -71,6 +71,12 @@ pub(crate) fn has_host_network(resource: &Resource) -> bool {
         }
         _ => false,
     }
+}
+
+/// The addresses that are always on the node of a resource: those of its service, and of the services that this follows.
+pub(crate) fn moving_addresses(spec: &Spec, entry: &ServiceResource<'_>) -> Vec<IpAddr> {
+    let leaders = std::iter::successors(Some(entry.service), |it| spec.services.get(it.with.as_ref()?));
+    leaders.take(spec.services.len()).flat_map(Service::addresses).map(|it| it.address).collect()
 }
 
 /// The lines of `ports` of all containers of a resource.

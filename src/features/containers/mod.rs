@@ -31,11 +31,16 @@ use crate::tools::node::{Family, NodeFacts};
 use images::state::ContainerImages;
 use mappings::with_containers;
 
+const PODMAN_SETTINGS: &str = "/etc/containers/containers.conf.d/bricklayer.conf";
+
 pub(super) const INSTALLATION: Installation = Installation {
     purpose: "run [containers](containers.md) and [Compose applications](compose.md)",
-    files: &[OwnFile::program(PROGRAM, launcher!("containers"))],
+    files: &[
+        OwnFile::program(PROGRAM, launcher!("containers")),
+        OwnFile::plain(PODMAN_SETTINGS, include_str!("containers.conf")),
+    ],
     units: &["bricklayer-container-*", "bricklayer-compose-*"],
-    state: &["/usr/local/lib/bricklayer/prepare-container-*", "/etc/containers/networks/bricklayer-*"],
+    state: &["/usr/local/lib/bricklayer/prepare-container-*", "/etc/containers/networks/bricklayer-*", images::COPIES],
     secrets: &[unit::FOLDER, compose::FOLDER],
     ..Installation::NOTHING
 };
@@ -97,10 +102,11 @@ pub(super) fn assess_program(cx: &PlanContext<'_>, found: &mut Assessment) {
         with_containers(cx.spec).flat_map(|entry| cx.spec.eligible_nodes(entry.service)).collect::<BTreeSet<_>>()
     {
         INSTALLATION.assess_files(cx, node, found);
-        let program = conditions::file_written(PROGRAM, node);
-        if found.is_planned(&program) {
-            let units: Vec<_> = units.iter().map(|path| conditions::file_written(path, node)).collect();
-            found.delay(&program, |step| step.provides.iter().any(|it| units.contains(it)));
+        for file in [PROGRAM, PODMAN_SETTINGS].map(|path| conditions::file_written(path, node)) {
+            if found.is_planned(&file) {
+                let units: Vec<_> = units.iter().map(|path| conditions::file_written(path, node)).collect();
+                found.delay(&file, |step| step.provides.iter().any(|it| units.contains(it)));
+            }
         }
     }
 }

@@ -4,6 +4,7 @@ use super::compose::{settings, update};
 use super::{Containers, mappings, mariadb, sources, unit};
 use crate::desired::rules::services::ServiceResource;
 use crate::desired::{Resource, conditions};
+use crate::features::neighbours;
 use crate::model::{Blocked, Cause, Findings, NodeName, Observed, Step, Subject, SubjectKind, Verb, Work};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
@@ -69,6 +70,7 @@ fn refusals<'a>(cx: &PlanContext<'a>, entry: &ServiceResource<'a>) -> Vec<Blocke
     let errors = errors.0.into_iter().map(|it| (it.message, it.hint.unwrap_or_default()));
     let missing = missing_paths(cx, entry).into_iter().map(|(it, node)| it.missing_on(node));
     let all = errors.chain(missing.map(|(message, hint)| (message, hint.to_owned())));
+    let all = all.chain(neighbours::applications::obstacles(cx, entry));
     let all: Vec<Blocked> = all.map(|(message, hint)| Blocked::new(Cause::Refused, message, hint)).collect();
     if all.is_empty() || is_unchanged(cx, entry) { Vec::new() } else { all }
 }

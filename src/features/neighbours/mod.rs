@@ -1,8 +1,10 @@
 //! Whether services work side by side. Each failover ends with them on fewer nodes, and at last on one.
 //!
-//! `validate` compares what the spec says, and only warns, because a program can have other settings. The check of a failover
-//! adds what the nodes show.
+//! `validate` compares what the spec says. Unless a container is involved, it only warns, because a program can have other
+//! settings. The plan of an application and the check of a failover add what the nodes show.
 
+pub(super) mod applications;
+mod claims;
 mod logins;
 mod memory;
 mod port_rules;
@@ -29,6 +31,7 @@ impl SpecRules for Neighbours {
 impl TakeoverCheck for Neighbours {
     fn check_takeover(&self, takeover: &Takeover<'_>, gaps: &mut Gaps) {
         ports::check_takeover(takeover, gaps);
+        applications::check_takeover(takeover, gaps);
         memory::check_takeover(takeover, gaps);
         logins::check_takeover(takeover, gaps);
     }

@@ -3,18 +3,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
+use super::claims::{self, ClaimKind, PortClaim, has_containers};
 use super::role::DatabaseNeighbour;
 use super::sockets;
 use super::web_servers::WebServer;
 use crate::desired::rules::services::{ServiceResource, all_resources};
 use crate::desired::{Resource, Service, Spec};
-use crate::model::{Findings, SpecPath};
+use crate::features::containers::mappings;
+use crate::model::Findings;
 use crate::tools::node::programs::Socket;
 
 struct PortUse<'a> {
     entry: &'a ServiceResource<'a>,
-    socket: Socket,
-    at: SpecPath,
+    claim: PortClaim,
 }
 
 pub(super) fn check(spec: &Spec, findings: &mut Findings) {
@@ -23,14 +24,14 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     let mut reported = BTreeSet::new();
     for entry in &entries {
         let presumed = WebServer::of(entry).into_iter().flat_map(|it| it.sockets(entry));
-        let declared = sockets::declared(entry).into_iter().flatten();
-        for (socket, at) in declared.chain(presumed.map(|it| (it, entry.path.clone()))) {
-            let (own, earlier) = (PortUse { entry, socket, at }, by_port.entry(socket.port).or_default());
+        let presumed = presumed.map(|socket| PortClaim { socket, kind: ClaimKind::Presumed, at: entry.path.clone() });
+        for claim in claims::of_resource(spec, entry).into_iter().chain(presumed) {
+            let (earlier, own) = (by_port.entry(claim.socket.port).or_default(), PortUse { entry, claim });
             check_address(spec, &own, findings);
             if let Some(other) = earlier.iter().find(|other| is_conflict(spec, &own, other))
-                && reported.insert(own.at.clone())
+                && reported.insert(own.claim.at.clone())
             {
-                warn_of_conflict(&own, other, findings);
+                report_conflict(&own, other, findings);
             }
             earlier.push(own);
         }
@@ -45,42 +46,71 @@ fn is_conflict(spec: &Spec, one: &PortUse<'_>, other: &PortUse<'_>) -> bool {
     };
     // The rules of these types report it as an error.
     let is_error = || match (one.entry.resource, other.entry.resource) {
-        (Resource::Container(_) | Resource::Compose(_), Resource::Container(_) | Resource::Compose(_)) => {
-            one.socket == other.socket
-        }
+        _ if one.claim.is_published() && other.claim.is_published() => one.claim.socket == other.claim.socket,
+        _ if has_containers(one.entry) || has_containers(other.entry) => false,
         (Resource::Mariadb(_), it) | (it, Resource::Mariadb(_)) => it.settings().port().is_some(),
         (one, other) => one.key() == other.key() && one.settings().label() == other.settings().label(),
     };
-    one.socket.overlaps(other.socket) && one.entry.path != other.entry.path && !is_error() && share_a_node()
+    // A service without an address is reached at that of the service which it follows.
+    let passes = |port: &PortUse<'_>, program: &PortUse<'_>| {
+        let own: Vec<IpAddr> = program.entry.service_addresses().collect();
+        let used = if own.is_empty() { mappings::moving_addresses(spec, program.entry) } else { own };
+        !port.claim.excludes(program.claim.socket)
+            && !program.claim.is_published()
+            && !used.iter().any(|it| port.claim.socket.is_on(*it))
+    };
+    let is_same = one.entry.path == other.entry.path && !has_containers(one.entry);
+    one.claim.socket.overlaps(other.claim.socket)
+        && !(is_same || is_error() || passes(one, other) || passes(other, one))
+        && share_a_node()
 }
 
-fn warn_of_conflict(own: &PortUse<'_>, other: &PortUse<'_>, findings: &mut Findings) {
-    let describe = |it: &PortUse<'_>| format!("{} listens on {}", it.entry.id(), it.socket);
-    let effect = if own.entry.service_name == other.entry.service_name {
-        "so the service cannot start"
-    } else {
-        "so one of them fails when a failover puts both on one node"
+fn report_conflict(own: &PortUse<'_>, other: &PortUse<'_>, findings: &mut Findings) {
+    let describe = |it: &PortUse<'_>| {
+        let verb = if it.claim.kind == ClaimKind::NameServer { "needs" } else { "listens on" };
+        format!("{} {verb} {}", it.entry.id(), it.claim.describe())
     };
+    let effect =
+        match (own.entry.service_name == other.entry.service_name, [own, other].map(|it| it.claim.is_published())) {
+            (true, [false, false]) => "so the service cannot start",
+            (true, _) => "so only one of them can answer there",
+            (false, _) => "so one of them fails when a failover puts both on one node",
+        };
     let narrow = |it: &PortUse<'_>, rival: &PortUse<'_>| {
-        let taken = rival.socket.single_address().filter(|_| it.socket.single_address().is_none())?;
+        if has_containers(it.entry) && it.claim.kind == ClaimKind::Listener {
+            return Some(format!(
+                "remove `network_mode: host` from {}, so that its `ports` are on an `ip`",
+                it.entry.id()
+            ));
+        }
+        let taken = rival.claim.socket.single_address().filter(|_| it.claim.socket.single_address().is_none())?;
         let address = it.entry.earlier_addresses().find(|address| *address != taken)?;
         match it.entry.resource {
             Resource::Container(_) | Resource::Compose(_) => Some(format!("publish it only on {address}")),
             other => match other.as_database::<dyn DatabaseNeighbour>() {
                 Some(database) => Some(database.how_to_listen_on(address)),
-                None => Some(WebServer::of(it.entry)?.hint((address, it.socket.port).into())),
+                None => Some(WebServer::of(it.entry)?.hint((address, it.claim.socket.port).into())),
             },
         }
     };
     let hint = narrow(own, other).or_else(|| narrow(other, own));
     let hint = hint.unwrap_or_else(|| "give one of them another port, or let each listen only on its own `ip`".into());
     let message = format!("{}, and {}, {effect}", describe(own), describe(other));
-    findings.warn(own.at.clone(), "port-conflict", message, hint);
+    // A change of an application is refused only for its own errors.
+    let is_certain = [own, other].iter().all(|it| it.claim.kind != ClaimKind::Presumed);
+    let containers = [own, other].into_iter().filter(|it| is_certain && has_containers(it.entry));
+    match containers.min_by_key(|it| it.claim.kind == ClaimKind::NameServer) {
+        Some(it) => findings.error_if_new(it.claim.at.clone(), "port-conflict", message, hint),
+        None => findings.warn(own.claim.at.clone(), "port-conflict", message, hint),
+    }
 }
 
 /// PostgreSQL has its own rule.
-fn check_address(spec: &Spec, PortUse { entry, socket, at }: &PortUse<'_>, findings: &mut Findings) {
-    let Some(address) = socket.single_address().filter(|it| !it.is_loopback()) else { return };
+fn check_address(spec: &Spec, PortUse { entry, claim }: &PortUse<'_>, findings: &mut Findings) {
+    let PortClaim { socket, kind, at } = claim;
+    let Some(address) = socket.single_address().filter(|it| !it.is_loopback() && *kind != ClaimKind::NameServer) else {
+        return;
+    };
     let mut leaders = std::iter::successors(Some(entry.service), |it| spec.services.get(it.with.as_ref()?));
     if !matches!(
         entry.resource,

@@ -1,11 +1,11 @@
 //! Whether the ports that a service uses on its node are free on another one.
 
-use super::sockets;
+use super::claims::{self, ClaimKind, PortClaim};
 use crate::model::{NodeName, ServiceName};
 use crate::observed::failover::takeover::{Gaps, Takeover};
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{PlanContext, programs};
-use crate::tools::node::programs::{Listener, RunningPrograms, Socket};
+use crate::tools::node::programs::{Listener, RunningPrograms};
 
 pub(super) fn check_takeover(&Takeover { cx, name, from, to, .. }: &Takeover<'_>, gaps: &mut Gaps) {
     if programs::of_service(cx.spec, name).next().is_none() {
@@ -34,8 +34,13 @@ fn conflict(
     let owners: Vec<String> = programs::of_service(cx.spec, name).map(|it| programs::owner(&it)).collect();
     let is_own = |it: &Listener| it.owner.as_ref().is_some_and(|owner| owners.contains(owner));
     programs::of_service(cx.spec, name).zip(&owners).find_map(|(entry, owner)| {
-        let observed = here.listeners.iter().filter(|it| it.owner.as_ref() == Some(owner)).map(|it| it.socket);
-        let declared = sockets::declared(&entry).into_iter().flatten().map(|(socket, _)| socket);
+        let declared = claims::of_resource(cx.spec, &entry);
+        // A container that an earlier release has started still listens on its published ports.
+        let is_listener = |it: &&Listener| !declared.iter().any(|own| own.is_published() && own.socket == it.socket);
+        let observed = here.listeners.iter().filter(|it| it.owner.as_ref() == Some(owner)).filter(is_listener);
+        let observed: Vec<PortClaim> = observed
+            .map(|it| PortClaim { socket: it.socket, kind: ClaimKind::Listener, at: entry.path.clone() })
+            .collect();
         // The check of these units also covers the next boot.
         let known_units = entry.resource.settings().conflicting_units();
         let is_rival = |it: &&Listener| {
@@ -52,14 +57,14 @@ fn conflict(
                 && !here.listeners.iter().any(is_passed)
                 && !here.listeners.iter().any(shares_port_here)
         };
-        observed.chain(declared).find_map(|socket| {
-            let rival = there.listeners.iter().filter(|it| it.socket.overlaps(socket)).find(is_rival)?;
-            Some(describe(cx, (&entry.id(), socket), rival, to))
+        observed.iter().chain(&declared).find_map(|claim| {
+            let rival = there.listeners.iter().filter(|it| claim.excludes(it.socket)).find(is_rival)?;
+            Some(describe(cx, (&entry.id(), &claim.describe()), rival, to))
         })
     })
 }
 
-fn describe(cx: &PlanContext<'_>, (id, socket): (&str, Socket), rival: &Listener, to: &NodeName) -> String {
+fn describe(cx: &PlanContext<'_>, (id, socket): (&str, &str), rival: &Listener, to: &NodeName) -> String {
     let mut entries = cx.spec.present_services().flat_map(|(name, _)| programs::of_service(cx.spec, name));
     let (who, hint) = match (entries.find(|it| rival.owner == Some(programs::owner(it))), &rival.owner) {
         (Some(entry), _) => (entry.id(), "let each listen only on the address of its service"),

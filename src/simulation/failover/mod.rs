@@ -2,6 +2,7 @@
 
 mod addresses;
 mod agent;
+mod applications;
 mod blackout;
 pub(crate) mod cluster;
 mod containers;

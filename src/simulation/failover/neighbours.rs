@@ -11,6 +11,12 @@ const SITE: &str = "  web:
       - ip: {address: 192.168.7.83/24}
       - container: {name: site, image: docker.io/library/busybox:1.37, ports: ['80:80']}
 ";
+const WEB: &str = "  web:\n    apartFrom: [db]\n    resources:\n      - ip: {address: 192.168.7.83/24}\n";
+const NGINX: &str = "      - systemd:
+          unit: nginx
+          packages: [nginx]
+          files: {/etc/nginx/sites-enabled/default: {content: 'server { listen 192.168.7.83:80; }'}}
+";
 const STORAGE: &str = "volumes: {data: {replica: 2, bricks: [node01:/data1/b, node02:/data1/b]}}
 mounts: {data: {volume: data, path: /srv/data, image: {size: 1GiB}}}
 ";
@@ -50,8 +56,10 @@ fn active_and_standby(cluster: &Cluster) -> [&'static str; 2] {
 
 #[test]
 fn validate_finds_a_port_that_two_services_need() {
+    assert!(!codes(&format!("{SMALL}{APACHE}{SITE}")).contains(&"port-conflict"));
     let ports = "/etc/apache2/ports.conf: {content: \"Listen 192.168.7.99:80\\nListen 127.0.0.1:80\"}";
-    let (text, files) = (format!("{SMALL}{APACHE}{SITE}"), format!("[apache2], files: {{{ports}}}"));
+    let site = format!("{WEB}{NGINX}");
+    let (text, files) = (format!("{SMALL}{APACHE}{site}"), format!("[apache2], files: {{{ports}}}"));
     assert_warns(
         &text,
         "port-conflict",
@@ -59,19 +67,20 @@ fn validate_finds_a_port_that_two_services_need() {
         ("[apache2]", &files),
     );
 
-    let site = "[nginx], files: {/etc/nginx/sites-enabled/default: {content: 'server { listen 192.168.7.99:80; }'}}";
-    assert_warns(&text.replace("apache2", "nginx"), "port-conflict", &["`listen 192.168.7.99:80;`"], ("[nginx]", site));
+    let site = "[nginx], files: {/etc/nginx/sites-enabled/default: {content: 'server { listen 192.168.7.99:80; }'}}}";
+    let local = format!("{SMALL}{}{}", APACHE.replace("apache2", "nginx"), SITE.replace("80:80", "127.0.0.1:80:80"));
+    assert_warns(&local, "port-conflict", &["`listen 192.168.7.99:80;`"], ("[nginx]}", site));
 
     for (resources, port, key) in [
         (POSTGRESQL, "5432", "listen: \"192.168.7.99\""),
         (MARIADB, "3306", "settings: {bind_address: \"192.168.7.99\"}"),
     ] {
-        let text = database(resources) + &SITE.replace("80:80", &format!("{port}:80"));
+        let text = database(resources) + &SITE.replace("80:80", &format!("127.0.0.1:{port}:80"));
         assert_warns(&text, "port-conflict", &[key], ("dataDir", &format!("{key}, dataDir")));
     }
     let other = "      - container: {name: all, image: docker.io/library/busybox:1.37, ports: ['0.0.0.0:80:80']}\n";
     assert_warns(&format!("{SMALL}{other}{SITE}"), "port-conflict", &["only on 192.168.7.99"], ("0.0.0.0:", ""));
-    assert_warns(&text, "port-conflict", &["failover"], ("80:80", "80:80/udp"));
+    assert_warns(&local, "port-conflict", &["failover"], ("80:80", "80:80/udp"));
 }
 
 #[test]
@@ -169,11 +178,14 @@ fn all_clients_can_be_admitted_and_patterns_get_a_hint_that_works() {
 
 #[test]
 fn a_service_cannot_fail_over_to_a_node_on_which_its_port_is_taken() {
-    let mut cluster = Cluster::deployed(&format!("{SMALL}{APACHE}{SITE}"));
+    let mut cluster = Cluster::blank(&format!("{SMALL}{APACHE}{WEB}{NGINX}"));
+    let own = || vec!["tcp 192.168.7.83:80".to_owned()];
+    cluster.converge();
     let [active, standby] = active_and_standby(&cluster);
+    cluster.change_node(standby, |it| it.host.programs.entry("nginx.service".into()).or_default().sockets = own());
     let reasons = [
-        format!("db-apache2 needs port 80 of all addresses, but web-site listens on 192.168.7.83:80 on {standby}"),
-        format!("web-site needs 192.168.7.83:80, but db-apache2 listens on port 80 of all addresses on {active}"),
+        format!("db-apache2 needs port 80 of all addresses, but web-nginx listens on 192.168.7.83:80 on {standby}"),
+        format!("web-nginx needs 192.168.7.83:80, but db-apache2 listens on port 80 of all addresses on {active}"),
     ];
     assert_shows(&cluster.status_text(), &["degraded", &reasons[0], &reasons[1]]);
     assert_eq!(cluster.node_after(NodeFailure::Crash), None);

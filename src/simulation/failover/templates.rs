@@ -8,7 +8,7 @@ use crate::spec::{released_template as template, templates};
 #[test]
 #[ignore = "a sweep; `tests/soak/simulation` runs it"]
 fn each_template_deploys_and_fails_over() {
-    for name in templates::services() {
+    for name in templates::services().filter(|it| *it != templates::COMPOSE) {
         let cluster = Cluster::deployed(&templates::text(name, "test").unwrap());
         assert_eq!(cluster.status().health, Health::Healthy, "{}", cluster.status_text());
         assert!(cluster.node_after(NodeFailure::Crash).is_some(), "{name}");

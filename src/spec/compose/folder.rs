@@ -9,7 +9,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
-use crate::desired::resources::application::{MODE_MARKS, is_executable};
+use crate::desired::resources::application::{EMPTY_MARK, MODE_MARKS, is_executable};
 use crate::input::{self, InputKind};
 use crate::model::{DEFAULT_SPEC, FileContents, KEPT_SECRETS, StoredFiles, hash};
 
@@ -87,14 +87,13 @@ fn stored_entry(all: &FileContents, path: &Path) -> FolderEntry {
 /// What a container gets from a relative path in `volumes`.
 #[derive(Clone)]
 pub(super) enum LocalContent {
-    /// An empty or missing folder.
-    Nothing,
+    Missing,
     /// A folder with [`DATA_MARK`].
     Marked,
     /// A folder that is no configuration, with the reason.
     Data(String),
-    /// A file, or all files of a folder.
-    Files(Arc<FileContents>),
+    /// A file, or all files of a folder, with the empty folders among them.
+    Files(Arc<FileContents>, Arc<[PathBuf]>),
 }
 
 /// The folder of a Compose file. All paths are relative to it, and stay inside.
@@ -143,6 +142,14 @@ impl<'a> ProjectFolder<'a> {
         !matches!(self.of_spec.entry(&self.root.join(path)), Ok(FolderEntry::Missing | FolderEntry::Folder(_)))
     }
 
+    /// The names in the folder of `path`.
+    pub(super) fn names_beside(&self, path: &Path) -> BTreeSet<String> {
+        match self.of_spec.entry(&self.root.join(path).with_file_name(".")) {
+            Ok(FolderEntry::Folder(names)) => names,
+            _ => BTreeSet::new(),
+        }
+    }
+
     /// Returns why the file cannot be read, as the end of a sentence that begins with its name.
     pub(super) fn file(&self, path: &Path) -> Result<Arc<[u8]>, String> {
         match self.of_spec.entry(&self.root.join(path)).map_err(|error| format!("cannot be read: {error}"))? {
@@ -167,7 +174,10 @@ impl<'a> ProjectFolder<'a> {
 
     fn read_content(&self, path: &Path) -> Result<LocalContent, String> {
         if self.has_file(path) {
-            return Ok(LocalContent::Files(Arc::new([(path.to_owned(), self.file(path)?)].into())));
+            return Ok(LocalContent::Files(Arc::new([(path.to_owned(), self.file(path)?)].into()), [].into()));
+        }
+        if matches!(self.of_spec.entry(&self.root.join(path)), Ok(FolderEntry::Missing)) && path != Path::new("") {
+            return Ok(LocalContent::Missing);
         }
         let is_marked = matches!(self.of_spec.entry(&self.root.join(path).join(DATA_MARK)), Ok(FolderEntry::File(_)));
         if !is_marked && path.as_os_str().is_empty() {
@@ -175,8 +185,10 @@ impl<'a> ProjectFolder<'a> {
         }
         let content = if is_marked { LocalContent::Marked } else { self.walk(path) };
         match &content {
-            LocalContent::Files(files) if files.is_empty() => return Ok(LocalContent::Nothing),
-            LocalContent::Files(files) => self.read.borrow_mut().extend(FileContents::clone(files)),
+            LocalContent::Files(files, empty) => {
+                let marks = empty.iter().map(|it| (it.join(EMPTY_MARK), Arc::from(&b"x"[..])));
+                self.read.borrow_mut().extend(FileContents::clone(files).into_iter().chain(marks));
+            }
             // Another key can name a file in it. The nodes must not take that file for the whole folder.
             _ => _ = self.read.borrow_mut().insert(path.join(DATA_MARK), DATA_MARK_TEXT.as_bytes().into()),
         }
@@ -185,6 +197,7 @@ impl<'a> ProjectFolder<'a> {
 
     fn walk(&self, folder: &Path) -> LocalContent {
         let (mut files, mut left, mut names, mut size) = (FileContents::new(), vec![folder.to_owned()], 0, 0);
+        let mut empty = Vec::new();
         while let Some(path) = left.pop() {
             let data = |reason: &str| LocalContent::Data(format!("{} {reason}", path.display()));
             match self.of_spec.entry(&self.root.join(&path)) {
@@ -195,8 +208,10 @@ impl<'a> ProjectFolder<'a> {
                 }
                 Ok(FolderEntry::Folder(own)) => {
                     names += own.len();
-                    let is_meant =
-                        |name: &&String| !name.ends_with('~') && ![".git", ".DS_Store"].contains(&name.as_str());
+                    let is_meant = |name: &&String| {
+                        !name.ends_with('~') && ![".git", ".DS_Store", EMPTY_MARK].contains(&name.as_str())
+                    };
+                    empty.extend((!own.iter().any(|it| is_meant(&it))).then(|| path.clone()));
                     left.extend(own.iter().filter(is_meant).map(|name| path.join(name)));
                 }
                 Ok(FolderEntry::File(bytes)) if is_configuration(&path, &bytes) => {
@@ -210,14 +225,15 @@ impl<'a> ProjectFolder<'a> {
                 return LocalContent::Data("it has more than 1,000 files or 1 MiB".to_owned());
             }
         }
-        LocalContent::Files(files.into())
+        LocalContent::Files(files.into(), empty.into())
     }
 
     /// The files that were read, by their path in a stored spec.
     pub(super) fn into_sources(self) -> FileContents {
         let (read, contents) = (self.read.borrow(), self.contents.borrow());
         let root = if read.keys().all(|path| is_harmless(&self.root.join(path))) { &self.root } else { &self.stand_in };
-        let copies = contents.values().filter_map(|it| if let LocalContent::Files(it) = it { Some(it) } else { None });
+        let copies =
+            contents.values().filter_map(|it| if let LocalContent::Files(it, _) = it { Some(it) } else { None });
         let unusual =
             copies.flat_map(|it| it.iter()).filter(|(path, it)| self.is_executable(path) != it.starts_with(b"#!"));
         let marks = unusual.map(|(path, _)| (Path::new(MODE_MARKS).join(root).join(path), Arc::from(&b"x"[..])));

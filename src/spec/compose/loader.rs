@@ -9,6 +9,7 @@ use super::env_file;
 use super::folder::{ProjectFolder, SpecFolder, inside};
 use super::interpolation::{Interpolation, InterpolationError, Lookup, VariableUse};
 use super::merging;
+use super::missing::{self, MissingPath};
 use super::projects::{self, ProjectPart};
 use super::value::{FindingLog, Value};
 use super::variables::VariableNotes;
@@ -43,6 +44,9 @@ pub(super) struct Project<'a> {
     /// The values of all files with variables.
     pub(super) secrets: RefCell<BTreeSet<String>>,
     pub(super) notes: VariableNotes,
+    pub(super) missing: RefCell<Vec<MissingPath>>,
+    /// Each `.env` that does not exist, with the position of its project.
+    missing_variables: RefCell<Vec<(PathBuf, Position)>>,
     /// The position of the resource in the spec.
     at: Position,
     main: RefCell<FileScope>,
@@ -58,6 +62,8 @@ impl<'a> Project<'a> {
             folder: ProjectFolder::around(folder, Path::new(&compose.file)),
             secrets: RefCell::default(),
             notes: VariableNotes::default(),
+            missing: RefCell::default(),
+            missing_variables: RefCell::default(),
             at,
             main: RefCell::default(),
             scopes: RefCell::default(),
@@ -99,6 +105,9 @@ impl<'a> Project<'a> {
     }
 
     pub(super) fn finish(self) -> (FileContents, Vec<Located>) {
+        for file in &*self.missing_variables.borrow() {
+            missing::check_variables((&self.log, &self.folder), file, &self.notes.uses.borrow());
+        }
         (self.folder.into_sources(), self.log.into_findings(&self.notes.uses.borrow()))
     }
 
@@ -140,7 +149,13 @@ impl<'a> Project<'a> {
     pub(super) fn bytes(&self, path: &Path, at: &Position) -> Option<Arc<[u8]>> {
         let report = |why| {
             let message = format!("{} {why}", self.folder.name(path));
-            self.log.error(at, "compose-file", message, "create the file, or correct its path");
+            let hint = missing::from_example(&self.folder, path).filter(|_| !self.folder.has_file(path));
+            self.log.error(
+                at,
+                "compose-file",
+                message,
+                hint.as_deref().unwrap_or("create the file, or correct its path"),
+            );
         };
         let bytes = (self.room.get() > 0).then(|| self.folder.file(path))?.map_err(report).ok()?;
         self.has_room_for(bytes.len(), at).then_some(bytes)
@@ -157,6 +172,7 @@ impl<'a> Project<'a> {
     /// Reads the variables of a project in `base`. Those of the `outer` one take precedence.
     fn scope(&self, base: PathBuf, mut files: Vec<PathBuf>, outer: &Variables, at: &Position) -> FileScope {
         files.extend(Some(base.join(".env")).filter(|usual| files.is_empty() && self.folder.has_file(usual)));
+        self.missing_variables.borrow_mut().extend(files.is_empty().then(|| (base.join(".env"), at.clone())));
         // Many files mean their own folder by it.
         let mut variables = Variables::from([("PWD".to_owned(), ".".to_owned())]);
         for file in files {

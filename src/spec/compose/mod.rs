@@ -16,6 +16,7 @@ mod interpolation;
 mod labels;
 mod loader;
 mod merging;
+mod missing;
 mod networks;
 mod options;
 mod ports;
@@ -119,6 +120,7 @@ fn containers(project: &Project<'_>, compose: &Compose, tree: &YamlNode) -> BTre
         let name = if copy == 1 { name.to_owned() } else { format!("{name}.{copy}") };
         containers.insert(name, container);
     }
+    missing::check_volumes((&project.log, &project.folder), &project.missing.borrow(), containers.values());
     dependencies::resolve(&mut containers, &services, &disabled);
     containers
 }

@@ -47,7 +47,14 @@ pub(super) fn named(section: Option<Value<'_>>) -> NamedNetworks {
             subnet(&addressing, &mut network);
         }
         keys.accept(&["name", "attachable"]);
-        keys.ignore(&["driver_opts", "labels"], "each network is a plain bridge");
+        for (key, option) in keys.entries("driver_opts") {
+            if key == "com.docker.network.host_ipv4" {
+                network.source = option.parsed(ADDRESS, |text| text.parse().ok()).map(|it| (it, option.path));
+            } else {
+                option.differs(format!("`{key}` has no effect"), "each network is a plain bridge");
+            }
+        }
+        keys.ignore(&["labels"], "each network is a plain bridge");
         keys.finish();
         all.insert(name.to_owned(), network);
     }

@@ -9,8 +9,12 @@ use crate::desired::resources::container::PortMapping;
 
 pub(super) fn read(keys: &KeyReader<'_>, container: &mut AppContainer) {
     let (ports, is_private) = (keys.items("ports"), container.networks.values().all(|it| it.internal));
-    if let Some(first) = ports.first().filter(|_| is_private) {
+    if container.network_mode.as_deref() == Some("host") {
+        container.host_ports = ports.iter().chain(&keys.items("expose")).filter_map(inner_ports).flatten().collect();
+    } else if let Some(first) = ports.first().filter(|_| is_private) {
         first.differs("as in Docker, a container in this network publishes no ports", "remove `ports`");
+    }
+    if is_private {
         return;
     }
     let mut seen = BTreeSet::new();
@@ -19,6 +23,14 @@ pub(super) fn read(keys: &KeyReader<'_>, container: &mut AppContainer) {
             container.ports.push((value.path, text));
         }
     }
+}
+
+/// The ports on which the program itself listens, each with whether it is of UDP.
+fn inner_ports(value: &Value<'_>) -> Option<impl Iterator<Item = (u16, bool)> + use<>> {
+    let [_, _, inside, protocol] = if value.is_map() { long_form(value)? } else { short_form(value.text()?) };
+    let (first, last) = inside.split_once('-').unwrap_or((inside, inside));
+    let is_udp = protocol.eq_ignore_ascii_case("udp");
+    Some((first.parse().ok()?..=last.parse().ok()?).map(move |port| (port, is_udp)))
 }
 
 fn port(value: &Value<'_>) -> Option<String> {

@@ -146,7 +146,7 @@ fn a_folder_that_is_not_copied_is_refused_until_it_is_marked() {
         assert_eq!(errors_in(folder.path(), "compose.yaml"), "");
     }
     let found = findings(&[("compose.yaml", &format!("{WEB}    volumes: ['./site:/site:ro']\n"))]);
-    assert_eq!(found, ["compose.yaml:5: site is missing or empty, so the container gets an empty folder"]);
+    assert_eq!(found, ["compose.yaml:5: site does not exist, so /site would be an empty folder"]);
 }
 
 #[test]
@@ -191,4 +191,67 @@ fn a_stored_spec_knows_which_files_are_executable() {
     assert_eq!(Vec::from_iter(&application(&spec).containers["web"].executables), ["init/plain", "init/run.sh"]);
     // A script that is executable has no mark, as in the specs of earlier releases.
     assert_eq!(stored.all().keys().filter(|it| it.starts_with(".modes")).count(), 2);
+}
+
+#[test]
+fn a_missing_file_is_named_and_a_missing_folder_for_data_is_not() {
+    for volume in [
+        "./nginx.conf:/etc/nginx/nginx.conf",
+        "./init.sql:/start",
+        "./settings:/app/settings.JSON",
+        "./caddy/Caddyfile:/etc/caddy/Caddyfile",
+        "./initdb:/docker-entrypoint-initdb.d",
+        "./site:/site:ro",
+        "{type: bind, source: ./data, target: /data, bind: {create_host_path: false}}",
+    ] {
+        assert!(errors(&format!("volumes: [{volume}]"), "").contains("does not exist, so /"), "{volume}");
+    }
+    for volumes in ["./data:/data", "./example.com:/www/example.com", "./certs:/certs, './certs/live:/live:ro'"] {
+        assert_eq!(errors(&format!("volumes: [{volumes}]"), ""), "");
+    }
+    let text = format!("{WEB}    volumes: ['./site:/site:ro', './app.db:/app.db']\n");
+    let folder = folder_with(&[("compose.yaml", &text), ("app.db/NOT-COPIED", "")]);
+    fs::create_dir(folder.path().join("site")).unwrap();
+    assert_eq!(errors_in(folder.path(), "./compose.yaml"), "");
+}
+
+#[test]
+fn the_hint_for_a_missing_file_copies_its_example() {
+    for (line, example, file) in [
+        ("environment: {URL: $URL}", ".env.example", ".env"),
+        ("environment: {URL: $URL}", "example.env", ".env"),
+        ("env_file: conf/app.env", "conf/app.env.sample", "conf/app.env"),
+        ("volumes: [./config:/config]", "config.dist", "config"),
+        ("configs: [a]\nconfigs: {a: {file: a.yml}}", "a.example.yml", "a.yml"),
+        ("secrets: [a]\nsecrets: {a: {file: key}}", "key.example", "key"),
+        ("init: true\ninclude: [more.yaml]", "more.yaml.template", "more.yaml"),
+    ] {
+        let folder = folder_with(&[("compose.yaml", &format!("{WEB}    {line}\n")), (example, "")]);
+        let findings = load(folder.path(), "./compose.yaml").findings;
+        let error = findings.iter().map(|it| &it.finding).find(|it| it.severity != Severity::Warning).expect(line);
+        let [example, file] = [example, file].map(|it| folder.path().join(it).display().to_string());
+        assert!(error.message.starts_with(&format!("{file} does not exist")), "{error:?}");
+        assert!(error.hint.as_ref().unwrap().contains(&format!("`install -m 600 {example} {file}`")), "{error:?}");
+    }
+    let with_defaults = format!("{WEB}    environment: {{URL: '${{URL:-a}}'}}\n");
+    let expected = [".env does not exist, so all variables have their defaults"];
+    let found = findings(&[("compose.yaml", &with_defaults), (".env.example", "")]);
+    assert_eq!(found.iter().map(|it| it.split_once(": ").unwrap().1).collect::<Vec<_>>(), expected);
+}
+
+#[test]
+fn a_stored_spec_has_the_empty_folders() {
+    let text = format!("{WEB}    volumes: [./mq:/mq, ./only:/only, './none:/none:ro']\n");
+    let folder = folder_with(&[("compose.yaml", &text), ("mq/config/a.conf", "")]);
+    for name in ["mq/log", "only/a/b", "none"] {
+        fs::create_dir_all(folder.path().join(name)).unwrap();
+    }
+    let spec = valid(load(folder.path(), "./compose.yaml"));
+    let web = &application(&spec).containers["web"];
+    assert_eq!(Vec::from_iter(&web.folders), ["mq/log", "only/a/b"]);
+    assert_eq!(Vec::from_iter(web.files.keys()), ["mq/config/a.conf"]);
+    let stored = stored(&spec);
+    let on_node = spec::in_folder("c.yaml", stored.spec().into(), SpecFolder::Stored(&stored));
+    assert_eq!(on_node.findings, []);
+    assert!(application(&valid(on_node)) == application(&spec));
 }

@@ -9,14 +9,12 @@ use std::sync::Arc;
 
 use super::folder::{DATA_MARK, LocalContent, inside, is_configuration};
 use super::loader::Project;
+use super::missing::{self, MissingPath};
 use super::networks::is_name;
 use super::scalars;
 use super::value::{KeyReader, Value};
 use crate::desired::resources::application::{AppContainer, AppVolume, SYSTEM_PATHS, VolumeKind, relative_twin};
 use crate::model::shell_word;
-
-const FILE_ENDINGS: &str =
-    "cfg cnf conf crt db env hjson ini json key pem properties sh sql sqlite toml txt xml yaml yml";
 
 pub(super) enum DeclaredVolume<'a> {
     /// The name of its folder.
@@ -149,7 +147,6 @@ fn long_form<'a>(value: &Value<'a>, container: &mut AppContainer) -> Option<Writ
     let size = tmpfs.as_ref().and_then(|it| it.get("size")?.parsed(scalars::SIZE, scalars::bytes));
     let mode = tmpfs.as_ref().and_then(|it| mode(&it.get("mode")?));
     if let Some(bind) = &bind {
-        // A missing folder is always created.
         bind.accept(&["create_host_path", "selinux"]);
         bind.ignore(&["propagation", "recursive"], "a container sees no later mounts");
     }
@@ -216,7 +213,7 @@ fn resolve(
         value.unsupported(format!("{path} is not on the storage of the service"), hint);
         return None;
     };
-    let kind = copy(project, (value, &path), written.read_only, container)?;
+    let kind = copy(project, (value, &path), written, container)?;
     Some(volume(kind, joined("project", &path)))
 }
 
@@ -228,13 +225,17 @@ fn joined(folder: &str, below: &Path) -> String {
 fn copy(
     project: &Project<'_>,
     (value, path): (&Value<'_>, &PathBuf),
-    read_only: bool,
+    &WrittenVolume { read_only, ref target, .. }: &WrittenVolume<'_>,
     container: &mut AppContainer,
 ) -> Option<VolumeKind> {
     let (name, hint) = (project.folder.name(path), "mount its folder instead, and copy the file to the storage");
     match project.folder.content(path).map_err(|why| value.invalid(format!("{name} {why}"), hint)).ok()? {
-        LocalContent::Nothing => {}
-        LocalContent::Marked => return Some(VolumeKind::Folder),
+        LocalContent::Missing => {
+            let is_required = value.node.get("bind").and_then(|it| it.get("create_host_path")?.text()) == Some("false");
+            let (at, path, target) = (value.position().clone(), path.clone(), target.into());
+            project.missing.borrow_mut().push(MissingPath { at, path, target, read_only, is_required });
+        }
+        LocalContent::Marked => {}
         LocalContent::Data(reason) => {
             let mark = shell_word(Path::new(&project.folder.name(&path.join(DATA_MARK))));
             let after = if reason.ends_with("cannot be read") {
@@ -249,12 +250,21 @@ fn copy(
             let message =
                 format!("the container would start without the files in ./{}, because {reason}", path.display());
             project.log.error_if_new(value.position(), "compose-data", message, hint);
-            return Some(VolumeKind::Folder);
         }
-        LocalContent::Files(files) if !read_only && files.get(path).is_some_and(|it| !is_configuration(path, it)) => {
+        LocalContent::Files(files, _)
+            if !read_only && files.get(path).is_some_and(|it| !is_configuration(path, it)) =>
+        {
             value.unsupported(format!("{name} has data, which a later copy would overwrite"), hint);
         }
-        LocalContent::Files(files) => {
+        LocalContent::Files(files, empty) => {
+            let inner = empty.iter().filter(|it| *it != path);
+            let inner = inner.take_while(|it| project.has_room_for(it.as_os_str().len(), value.position()));
+            container.folders.extend(inner.map(|it| it.to_string_lossy().into_owned()));
+            if files.is_empty() && missing::is_file_name(path) {
+                let hint =
+                    format!("replace it with the file; if its files are on the storage, create {DATA_MARK} in it");
+                value.differs(format!("{name} is an empty folder, and not a file"), hint);
+            }
             for (path, bytes) in files.iter().take_while(|(_, it)| project.has_room_for(it.len(), value.position())) {
                 if str::from_utf8(bytes).is_ok_and(|text| text.contains("127.0.0.11")) {
                     let message = format!("{} names 127.0.0.11, which is only Docker's name server", path.display());
@@ -265,14 +275,10 @@ fn copy(
                     .executables
                     .extend(project.folder.is_executable(path).then(|| path.to_string_lossy().into_owned()));
             }
-            return Some(VolumeKind::Copy);
+            if !files.is_empty() {
+                return Some(VolumeKind::Copy);
+            }
         }
-    }
-    // As in Docker, a missing file becomes a folder.
-    let is_file = |end: &str| path.extension().is_some_and(|it| it == end);
-    if read_only || FILE_ENDINGS.split(' ').any(is_file) {
-        let hint = format!("create it; if its files are on the storage, create only the file {DATA_MARK} in it");
-        value.differs(format!("{name} is missing or empty, so the container gets an empty folder"), hint);
     }
     Some(VolumeKind::Folder)
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
+use std::path::Path;
 
 use super::network::ClientNetwork;
 use super::source::{TemplateError, parse, secret_files};
@@ -13,6 +14,8 @@ use crate::spec::yaml_tree::{YamlNode, YamlValue};
 /// Each type of database, with its default port.
 const PORTS: [(&str, u16); 2] = [("postgresql", 5432), ("mariadb", 3306)];
 
+const COMPOSE_LINE: &str = "- compose: ./compose.yaml";
+
 /// What is known about the place of a spec, beyond its text.
 #[derive(Clone, Debug, Default)]
 pub struct Surroundings {
@@ -22,6 +25,8 @@ pub struct Surroundings {
     pub neighbours: BTreeSet<Ipv4Addr>,
     /// The `storage` of a new service. By default, it is the smallest in the spec.
     pub size: Option<ImageSize>,
+    /// The Compose file of a new application, relative to the spec. The default is `./compose.yaml`.
+    pub compose_file: Option<String>,
 }
 
 /// The lines of the template with this name and text, for the spec `root`.
@@ -30,6 +35,11 @@ pub(super) fn adapt(
     root: &YamlNode,
     surroundings: &Surroundings,
 ) -> Result<String, TemplateError> {
+    // An application in a subfolder gets its name.
+    let folder = surroundings.compose_file.as_deref().and_then(|it| Path::new(it).parent()?.file_name()?.to_str());
+    let folder = folder.filter(|it| text.contains(COMPOSE_LINE) && is_plain_name(it));
+    let text = &folder.map_or(text.to_owned(), |it| text.replace("\n  app:", &format!("\n  {it}:")));
+    let template = folder.unwrap_or(template);
     let own = parse(text)?;
     refuse_second(root, &own)?;
     let mut words = BTreeSet::new();
@@ -63,7 +73,27 @@ pub(super) fn adapt(
     if root.get("tls").is_none_or(|tls| tls.is_text("false")) {
         text = text.replace("hostssl", "host");
     }
-    Ok(with_addresses(&with_accounts(&with_ports(text, root), root), root, &words, surroundings))
+    let text = with_addresses(&with_accounts(&with_ports(text, root), root), root, &words, surroundings);
+    let Some(file) = &surroundings.compose_file else { return Ok(text) };
+    let is_plain = file.chars().all(|c| c.is_ascii_alphanumeric() || "./-_".contains(c));
+    let file = if is_plain { file.clone() } else { serde_json::Value::from(file.as_str()).to_string() };
+    Ok(text.replace(COMPOSE_LINE, &format!("- compose: {file}")))
+}
+
+/// Whether it is valid for a service and its volume, and YAML reads it as text.
+fn is_plain_name(name: &str) -> bool {
+    let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
+    name.starts_with(|c: char| c.is_ascii_lowercase())
+        && name.len() <= 24
+        && name.chars().all(is_allowed)
+        && !["all", "null", "true", "false"].contains(&name)
+}
+
+/// The Compose files that the text of a spec names.
+#[must_use]
+pub fn compose_files(spec: &str) -> Vec<String> {
+    let Ok(root) = parse(spec) else { return Vec::new() };
+    resources(&root, "compose").filter_map(|(_, it)| it.get("file").unwrap_or(it).text().map(str::to_owned)).collect()
 }
 
 fn refuse_second(root: &YamlNode, template: &YamlNode) -> Result<(), TemplateError> {

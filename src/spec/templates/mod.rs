@@ -9,7 +9,7 @@ mod insertion;
 mod network;
 mod source;
 
-pub use choices::Surroundings;
+pub use choices::{Surroundings, compose_files};
 pub use network::ClientNetwork;
 pub use source::{TemplateError, secret_files};
 
@@ -19,12 +19,16 @@ use source::parse;
 /// What plain `init` writes.
 pub const DEFAULT: &str = "postgresql";
 
+/// The template that needs a file of the user.
+pub const COMPOSE: &str = "compose";
+
 const ALL: &[(&str, &str)] = &[
     ("postgresql", include_str!("postgresql.yaml")),
     ("mariadb", include_str!("mariadb.yaml")),
     ("samba", include_str!("samba.yaml")),
     ("nfs", include_str!("nfs.yaml")),
     ("container", include_str!("container.yaml")),
+    (COMPOSE, include_str!("compose.yaml")),
     ("mediawiki", include_str!("mediawiki.yaml")),
     ("backups", include_str!("backups.yaml")),
     ("mail", include_str!("mail.yaml")),

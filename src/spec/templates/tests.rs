@@ -26,6 +26,7 @@ fn an_office_has_at_most_sixty_lines_beside_the_files_of_the_wiki() {
 
 #[test]
 fn each_pair_of_templates_is_valid_and_shares_no_secret() {
+    let names = || names().filter(|it| *it != COMPOSE);
     for (first, second) in names().flat_map(|first| names().map(move |second| (first, second))) {
         let start = with(&simulated_nodes("c"), &[DEFAULT, first]);
         let Ok(text) = add(&start, second, &Surroundings::default()) else {

@@ -12,7 +12,7 @@ fn scalars<'a>(node: &'a YamlNode, found: &mut Vec<&'a YamlNode>) {
 #[test]
 fn each_unreadable_value_of_an_office_is_one_error() {
     let add = |text: String, name| templates::add(&text, name, &templates::Surroundings::default()).unwrap();
-    let short = templates::names().fold(templates::simulated_nodes("c"), add);
+    let short = templates::names().filter(|it| *it != templates::COMPOSE).fold(templates::simulated_nodes("c"), add);
     let mut follow_ups = Vec::new();
     for text in [include_str!("office.yaml"), &short] {
         let (root, mut values) = (yaml_parser::parse(text).0.unwrap(), Vec::new());

@@ -60,9 +60,8 @@ fn run_all(release: Release) {
     guide.run("apply").exits(0);
     let [first, second] = guide.active_and_standby("db");
     let apart = status();
-    apart.exits(2).prints("web-site needs 192.168.7.83:80, but db-apache2 listens on port 80 of all addresses");
-    apart.prints("db-apache2 needs port 80").prints("add `10.88.0.0/16` to `from`");
-    guide.run(&format!("service relocate web --to {first} --yes")).exits(3).prints("web-site needs");
+    apart.exits(2).prints("add `10.88.0.0/16` to `from`");
+    assert!(!apart.stdout.contains("db-apache2 needs") && !apart.stdout.contains("web-site needs"));
 
     lab.sh(first, "systemctl show -P MainPID bricklayer-mariadb-db >/run/before");
     guide.edit("check: {tcp: 80}", &format!("check: {{tcp: 80}}, {PORTS}"));

@@ -55,6 +55,11 @@ pub(crate) fn drop_packaged(node: &mut Node) {
 /// The user and the group that an argument of `chown` selects.
 pub(crate) fn resolve(node: &Node, owner: &str) -> Option<String> {
     let (user, group) = owner.split_once(':')?;
+    let is_id = |text: &str| text.parse::<u32>().is_ok();
+    if is_id(user) || is_id(group) {
+        let exists = |kind, name| is_id(name) || find(node, kind, name).is_some();
+        return (exists("passwd", user) && exists("group", group)).then(|| owner.to_owned());
+    }
     let primary = find(node, "passwd", user)?.swap_remove(3);
     let is_selected = |it: &Vec<String>| if group.is_empty() { it[2] == primary } else { it[0] == group };
     Some(format!("{user}:{}", entries(node, "group").into_iter().find(is_selected)?[0]))

@@ -60,11 +60,14 @@ pub fn query_application(world: &mut World, at: &NodeName, call: &Call<'_>) -> O
     let [old, new] = [running.text.as_str(), call.stdin].map(|text| text.lines().collect::<BTreeSet<_>>());
     let changed: Vec<&str> =
         old.symmetric_difference(&new).filter_map(|line| Some(line.rsplit_once('\t')?.0)).collect();
-    let key = |it: &&str| match it.strip_prefix("#\texecutable ") {
-        Some(name) => {
-            (changed.iter().filter(|other| *other == it).count() > 1).then(|| format!("{name}\tfile modes\n"))
+    let key = |it: &&str| {
+        let is_on_both_sides = changed.iter().filter(|other| *other == it).count() > 1;
+        match it.strip_prefix("#\t").map(|it| it.split_once(' ')) {
+            Some(Some(("executable", name))) if is_on_both_sides => Some(format!("{name}\tfile modes\n")),
+            Some(Some(("folders", name))) if is_on_both_sides => Some(format!("{name}\tempty folders\n")),
+            Some(_) => None,
+            None => Some(format!("{it}\n")),
         }
-        None => (!it.starts_with('#')).then(|| format!("{it}\n")),
     };
     printed(changed.iter().filter_map(key).collect::<BTreeSet<_>>().into_iter().collect::<String>())
 }

@@ -23,6 +23,10 @@ fn of_unit(node: &Node, unit: &str) -> Vec<String> {
             .map(|it| format!("tcp {}{it}", if it.contains(':') { "" } else { "*:" }))
             .collect();
     }
+    // Podman then only forwards its ports.
+    if text("/etc/containers/containers.conf.d/bricklayer.conf").is_some_and(|it| it.contains("reservation = false")) {
+        return Vec::new();
+    }
     let options = super::containers::settings(node, unit).or_else(|| text(&format!("/etc/systemd/system/{unit}")));
     let published = options.unwrap_or_default().split("\"--publish=").skip(1);
     let socket = |rest: &str| {

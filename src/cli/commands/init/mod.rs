@@ -1,5 +1,6 @@
 //! `init`: creates a spec to start from, or adds to one.
 
+mod compose;
 mod gitignore;
 mod servers;
 
@@ -18,8 +19,8 @@ use crate::cli::cluster::specs::show_errors;
 use crate::cli::{CliError, Exit, on_node};
 use crate::import::new_servers::{self, SpecStart};
 use crate::input::{self, InputKind};
-use crate::model::{ClusterName, Next, SpecArguments};
-use crate::spec::templates::TemplateError;
+use crate::model::{ClusterName, Next, SpecArguments, shell_word};
+use crate::spec::templates::{Surroundings, TemplateError};
 use crate::spec::{self, templates};
 use crate::view::{self, Ui};
 
@@ -36,6 +37,8 @@ use crate::view::{self, Ui};
 Examples:
   bricklayer init
   bricklayer init --server root@192.168.8.11 --server root@192.168.8.12 --template samba
+  bricklayer init --template compose
+  bricklayer init --compose photos/compose.yaml --compose wiki/compose.yaml
   bricklayer init --template mediawiki --template backups --template mail")]
 pub struct InitArgs {
     /// The spec
@@ -44,6 +47,10 @@ pub struct InitArgs {
     /// What to add; can be repeated [default for a new spec: postgresql]
     #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = PossibleValuesParser::new(templates::names()))]
     template: Vec<String>,
+    /// A Compose file, or its folder, to add as a service; can be repeated [default for the template `compose`: the one
+    /// beside the spec, or in a subfolder]
+    #[arg(long, value_name = "FILE")]
+    compose: Vec<PathBuf>,
     /// A server for a new spec, as for `ssh`; repeat it for each one
     #[arg(long, value_name = "HOST", value_delimiter = ',')]
     server: Vec<String>,
@@ -61,10 +68,18 @@ const DEFAULT_NAME: &str = "cluster01";
 const FOREIGN_SECRETS: [&str; 3] = ["fence.password", "pdu.community", "smtp.password"];
 
 pub async fn run(args: &InitArgs, ui: &mut Ui, state_dir: Option<&Path>) -> Result<Exit, CliError> {
-    let file = if args.template.is_empty() { &args.file } else { on_node::or_own_spec(&args.file) };
+    let mut wanted: Vec<&str> = args.template.iter().map(String::as_str).collect();
+    if !args.compose.is_empty() && !wanted.contains(&templates::COMPOSE) {
+        wanted.insert(0, templates::COMPOSE);
+    }
+    if wanted.contains(&templates::COMPOSE) && compose::has_usual_name(&args.file) {
+        return Err(CliError::new(format!("{} is the name of a Compose file, and not of a spec", args.file.display()))
+            .hint(format!("write `--compose {}`", shell_word(&args.file))));
+    }
+    let file = if wanted.is_empty() { &args.file } else { on_node::or_own_spec(&args.file) };
     let is_new = file.symlink_metadata().is_err();
     let start = match (is_new, &args.server[..]) {
-        (false, []) if !args.template.is_empty() => SpecStart { text: existing(file)?, ..SpecStart::default() },
+        (false, []) if !wanted.is_empty() => SpecStart { text: existing(file)?, ..SpecStart::default() },
         (false, _) => return Err(exists(file)),
         (true, []) => SpecStart { text: templates::simulated_nodes(cluster_name(file)), ..SpecStart::default() },
         (true, hosts) => {
@@ -72,12 +87,19 @@ pub async fn run(args: &InitArgs, ui: &mut Ui, state_dir: Option<&Path>) -> Resu
             new_servers::describe(cluster_name(file), &login, &servers::read(hosts, &login).await?)
         }
     };
-    let has_service = args.template.iter().any(|it| templates::services().any(|name| name == it));
+    let has_service = wanted.iter().any(|it| templates::services().any(|name| name == *it));
     let default = (is_new && !has_service).then_some(templates::DEFAULT);
     let mut text = start.text.clone();
-    for template in default.into_iter().chain(args.template.iter().map(String::as_str)) {
-        text = templates::add(&text, template, &start.surroundings)
-            .map_err(|it| refusal(it, template, file, &text, ui))?;
+    for template in default.into_iter().chain(wanted) {
+        let files = match template {
+            templates::COMPOSE => compose::files(file, &text, &args.compose)?.into_iter().map(Some).collect(),
+            _ => vec![None],
+        };
+        for compose_file in files {
+            let surroundings = Surroundings { compose_file, ..start.surroundings.clone() };
+            text =
+                templates::add(&text, template, &surroundings).map_err(|it| refusal(it, template, file, &text, ui))?;
+        }
     }
     let cannot_write = |error| CliError::new(format!("cannot write {}: {error}", file.display()));
     if !is_new {
@@ -215,7 +237,14 @@ mod tests {
     async fn a_secret_or_a_file_that_is_no_spec_is_never_overwritten() {
         let folder = tempfile::tempdir().unwrap();
         let (file, template) = (folder.path().join("bricklayer.yaml"), vec!["samba".into()]);
-        let args = InitArgs { file, template, server: Vec::new(), identity_file: None, known_hosts: None };
+        let args = InitArgs {
+            file,
+            template,
+            compose: Vec::new(),
+            server: Vec::new(),
+            identity_file: None,
+            known_hosts: None,
+        };
         let password = folder.path().join("ann.password");
         fs::write(&password, "mine").unwrap();
         let (mut ui, _, _) = testing::ui(None);

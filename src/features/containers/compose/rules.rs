@@ -8,7 +8,7 @@ use super::settings;
 use crate::desired::resources::Compose;
 use crate::desired::rules::services::{ServiceResource, all_resources};
 use crate::desired::{Cidr, Mount, Resource, Service, Spec};
-use crate::features::containers::mappings::PODMAN;
+use crate::features::containers::mappings::{self, PODMAN};
 use crate::features::containers::sources;
 use crate::model::{Findings, SpecPath};
 
@@ -26,6 +26,7 @@ pub(crate) fn check(spec: &Spec, entry: &ServiceResource<'_>, compose: &Compose,
         findings.error(at.clone(), "duplicate-unit", format!("service {name} already has a Compose file"), hint);
     }
     check_addresses(spec, entry, compose, findings);
+    check_outgoing(spec, entry, compose, findings);
     let Some(storage) = settings::storage(spec, entry) else {
         if !earlier().any(|it| matches!(it, Resource::Mount(_))) {
             let hint = format!("add `storage: 10GiB` to service {name}, or list a `mount` before `compose`");
@@ -57,6 +58,21 @@ fn in_subfolder(first: &str, file: &str) -> Option<String> {
     let below = file.strip_prefix(first.parent()?).ok()?;
     let is_plain = below.components().all(|it| matches!(it, Component::Normal(_)));
     (is_plain && below.components().count() > 1).then(|| below.display().to_string())
+}
+
+fn check_outgoing(spec: &Spec, entry: &ServiceResource<'_>, compose: &Compose, findings: &mut Findings) {
+    let own = mappings::moving_addresses(spec, entry);
+    let networks = compose.application.0.containers.values().flat_map(|it| it.networks.values());
+    let sources: BTreeSet<_> = networks.filter_map(|it| it.source.as_ref()).collect();
+    for (address, at) in sources.into_iter().filter(|(it, _)| !own.contains(&(*it).into())) {
+        let message =
+            format!("{address} is not an address of service {}, so no answer would arrive", entry.service_name);
+        let hint = match own.iter().find(|it| it.is_ipv4()) {
+            Some(own) => format!("write {own}, here or in compose.override.yaml"),
+            None => "add it to the service as `ip`, or remove this option".to_owned(),
+        };
+        findings.error_if_new(at.clone(), "compose-network", message, hint);
+    }
 }
 
 /// The networks with a `subnet`, each with its first use.

@@ -55,6 +55,9 @@ fn lines(spec: &Spec, entry: &ServiceResource<'_>, compose: &Compose) -> String 
         if !container.files.is_empty() {
             _ = writeln!(text, "#\texecutable {name}\t{}", json!(container.executables));
         }
+        if container.volumes.values().any(|it| it.source.starts_with("project/")) {
+            _ = writeln!(text, "#\tfolders {name}\t{}", json!(container.folders));
+        }
         let ports = container.ports.iter().filter_map(|(_, it)| mappings::ports(entry, it)).flatten();
         let files = container.files.iter().map(|(path, bytes)| (path.clone(), BASE64.encode(bytes).into()));
         let mut fields = json!(container);
@@ -62,6 +65,10 @@ fn lines(spec: &Spec, entry: &ServiceResource<'_>, compose: &Compose) -> String 
         fields["ports"] = ports.map(|it| format!("--publish={}", it.argument())).collect();
         fields["files"] = Value::Object(files.collect());
         fields["storage"] = storage(spec, entry).map(|it| it.path.as_str()).into();
+        // With any other address, no answer would come back.
+        let sources = container.networks.iter().filter_map(|(name, it)| Some((name, it.source.as_ref()?.0)));
+        let sources = sources.filter(|(_, it)| mappings::moving_addresses(spec, entry).contains(&(*it).into()));
+        fields["outgoing"] = sources.map(|(name, it)| (name.clone(), json!(it))).collect();
         for (field, value) in fields.as_object().into_iter().flatten() {
             match value {
                 Value::Null => {}

@@ -9,6 +9,7 @@ use crate::desired::resources::compose::unit_name;
 use crate::desired::resources::container::PROGRAM;
 use crate::desired::rules::services::{ServiceResource, all_resources};
 use crate::desired::{Resource, conditions};
+use crate::features::containers::PODMAN_SETTINGS;
 use crate::model::{
     Cause, Command, Difference, FieldKind, Next, NodeName, Observed, Output, Place, Program, Query, Risk, Script,
     Sentence, ServiceName, Step, Subject, SubjectKind, UnknownReason, Verb, Work, script,
@@ -129,7 +130,7 @@ fn hold_back_settings(cx: &PlanContext<'_>, entry: &ServiceResource<'_>, found: 
 /// after its images.
 fn after_all_nodes(cx: &PlanContext<'_>, entry: &ServiceResource<'_>, step: Step) -> Step {
     let nodes = cx.spec.eligible_nodes(entry.service).into_iter().filter(|it| cx.answers(it));
-    let paths = [settings::path(entry.service_name), PROGRAM.to_owned()];
+    let paths = [settings::path(entry.service_name), PROGRAM.to_owned(), PODMAN_SETTINGS.to_owned()];
     let written = nodes.flat_map(|node| paths.iter().map(move |path| conditions::file_written(path, node)));
     written.fold(step.requires(conditions::pacemaker_configured(cx.spec)), Step::requires)
 }

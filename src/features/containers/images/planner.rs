@@ -1,12 +1,16 @@
-//! Pulls an image on one node by its name, and on the others by the digest that this node got.
+//! Pulls an image on one node by its name, and on the others by the digest that this node got. If the registry
+//! does not have that, they get a copy.
 
 use super::commands::{self, PulledImage};
 use super::state::ContainerImages;
 use super::wanted::WantedImage;
 use crate::desired::{Resource, conditions, subjects};
 use crate::features::containers::mappings;
-use crate::model::{Cause, Condition, Difference, NodeName, Observed, Place, Sentence, Step, UnknownReason, Verb};
+use crate::model::{
+    Cause, Command, Condition, Difference, NodeName, Observed, Place, Sentence, Step, UnknownReason, Verb,
+};
 use crate::plan::planner::Assessment;
+use crate::tools::node::has_path;
 
 pub(crate) fn assess(images: &ContainerImages<'_>, found: &mut Assessment) {
     for node in images.nodes() {
@@ -20,7 +24,9 @@ pub(crate) fn assess(images: &ContainerImages<'_>, found: &mut Assessment) {
                     Step::blocked(&own.subject, Verb::Install, summary, Cause::Unknown, why.to_string(), "")
                 }
                 Observed::Known(_) if images.is_missing_on(image, node) => {
-                    let command = commands::pull(image, images.common(image).as_ref(), &images.wanted);
+                    let (summary, command) = copy(images, image, node).unwrap_or_else(|| {
+                        (summary, commands::pull((image, node), images.common(image).as_ref(), &images.wanted))
+                    });
                     let step = Step::run(&own.subject, Verb::Install, summary, Place::On(node.clone()), command);
                     ordered(images, (image, node), step.because(Difference::new("image", "pulled")), found)
                 }
@@ -40,6 +46,14 @@ pub(crate) fn assess(images: &ContainerImages<'_>, found: &mut Assessment) {
             found.met(ready);
         }
     }
+}
+
+/// `None` unless a pull on `node` has failed.
+fn copy(images: &ContainerImages<'_>, image: &WantedImage<'_>, node: &NodeName) -> Option<(Sentence, Command)> {
+    let (holder, like) = images.holder(image)?;
+    images.cx.query(node, &has_path(&commands::copy_file(&like, node))).known().filter(|it| **it)?;
+    let summary = Sentence::new(format!("copy {} from {holder}", image.source)).on(node);
+    Some((summary, commands::copy((image, node), (holder, &like), &images.wanted)))
 }
 
 /// The condition that `node` has this one image.

@@ -1,38 +1,27 @@
-# pull-container-image NAME SOURCE ID TAG [OTHER...]: pulls an image, and gives it the name that its unit uses.
+# pull-container-image NAME SOURCE ID TAG FILE [OTHER...]: pulls an image, or else asks for a copy from another node.
 set -eu
-name=$1
+name=$1 source=$2 wanted=$3 tag=$4 file=$5
+shift 5
 login=$(mktemp /run/bricklayer-login.XXXXXX)
 trap 'rm -f -- "$login"' EXIT
 trap 'exit 143' HUP INT TERM
 cat >"$login"
 
-# Podman itself keeps an image that a container uses.
-remove_earlier_images() {
-  podman images --no-trunc --format '{{.Repository}}:{{.Tag}} {{.ID}}' | grep "^${name%:*}:" | while read -r old id; do
-    case " $* " in *" $old "*) continue ;; esac
-    if grep -qsF -- "$old" /etc/systemd/system/bricklayer-container-*.service /etc/bricklayer/compose/* \
-      /run/bricklayer-compose-*/settings; then continue; fi
-    podman untag "$id" "$old"
-    podman image inspect --format '{{.RepoTags}}' "$id" | grep -q localhost/ || podman rmi "$id" || :
-  done
-}
-
 pull() { podman pull --quiet --authfile "$login" -- "docker://$1"; }
 
 # Podman keeps the digest of the first pull of an image, which this repository can lack.
-if ! id=$(pull "$2"); then
-  [ "$2" != "$4" ] || exit 1
-  id=$(pull "$4")
-  if [ "$3" != "$id" ]; then
-    echo "the registry no longer has the image that another node has for $4: name another tag, or change \`refresh\`" >&2
-    exit 1
+if ! id=$(pull "$source"); then
+  [ "$wanted" != - ] || exit 1
+  had=$(podman images --quiet --no-trunc)
+  id=$(pull "$tag") || id=
+  if [ "$wanted" != "$id" ]; then
+    case $had in *"$id"*) ;; *) remove_unnamed "$id" >/dev/null ;; esac
+    (umask 077 && mkdir -p -- "${file%/*}" && : >"$file")
+    echo "the registry does not provide the image that another node has for $tag, so it is copied from that node" >&2
+    exit 75
   fi
-elif [ "$3" != - ] && [ "$3" != "$id" ]; then
-  echo "$2 is another image on this node: all nodes need the same type of processor" >&2
+elif [ "$wanted" != - ] && [ "$wanted" != "$id" ]; then
+  echo "$source is another image on this node: all nodes need the same type of processor" >&2
   exit 1
 fi
-storage=$(podman info --format '{{.Store.GraphRoot}}')
-sync --file-system -- "$storage"
-podman tag "$id" "$name"
-remove_earlier_images "$@" >/dev/null
-sync --file-system -- "$storage"
+keep_image "$id" "$name" "$@"

@@ -42,7 +42,12 @@ impl<'a> ContainerImages<'a> {
 
     /// The image that all nodes need. The tag in the registry may have moved since the first node has pulled it.
     pub(super) fn common(&self, image: &WantedImage<'_>) -> Option<PulledImage> {
-        self.nodes().into_iter().find_map(|node| self.on(image, node).known()?.clone())
+        self.holder(image).map(|(_, it)| it)
+    }
+
+    /// The same, with the first node that has it.
+    pub(super) fn holder(&self, image: &WantedImage<'_>) -> Option<(&'a NodeName, PulledImage)> {
+        self.nodes().into_iter().find_map(|node| Some((node, self.on(image, node).known()?.clone()?)))
     }
 
     pub(super) fn is_missing_on(&self, image: &WantedImage<'_>, node: &NodeName) -> bool {

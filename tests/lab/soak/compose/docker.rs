@@ -16,14 +16,21 @@ services:
   copies: {<<: *idle, scale: 2}
   nested: {<<: *idle, image: "postgres:15", volumes: ["./outer:/var/lib/postgresql"]}
   script: {<<: *idle, entrypoint: /start, configs: [{source: start, target: /start, mode: 0555}]}
+  git: {<<: *idle, entrypoint: [httpd, -f, -p, "2222", -h, /opt], ports: ["22:2222"], volumes: ["./mq:/mq"]}
   checked:
     <<: *idle
     healthcheck: {test: "echo >>/tmp/checks; [ ! -e /tmp/hang ] || sleep 999", interval: 12s, timeout: 1s, retries: 9}
+networks:
+  default: {driver_opts: {com.docker.network.host_ipv4: 192.168.7.83}}
 configs:
   start: {content: "#!/bin/sh\nexec sleep infinity\n"}
 "##;
 const PING: &str =
     r#"sh -c 'printf "\10\0\0\0\0\0\0\1" | socat -u - SOCKET-SENDTO:2:2:1:x00007f0000010000000000000000'"#;
+/// Answers each connection with the address of its client.
+const MIRROR: &str = "import socket
+server = socket.create_server((\"\", 7007))
+while True: client, (address, _) = server.accept(); client.send(address.encode()); client.close()";
 
 impl Shop {
     fn output(&self, container: &str, command: &str) -> String {
@@ -51,6 +58,27 @@ impl Shop {
         assert_eq!(self.addresses("client", "moving"), self.addresses("new", "new"));
     }
 
+    fn assert_the_service_has_its_own_address_beside_sshd(&self, other_node: &str) {
+        let lab = &self.guide.lab;
+        Self::await_that("the container answers on port 22", RECOVERY, || self.get("192.168.7.83:22/web").code == 0);
+        lab.sh(other_node, &format!("systemd-run --unit=mirror python3 -c '{MIRROR}'"));
+        lab.wait_until(other_node, "ss -Hltn | grep -q :7007");
+        let address = if other_node == NODES[0] { "192.168.7.11" } else { "192.168.7.12" };
+        assert_eq!(self.output("client", &format!("socat -u TCP:{address}:7007 -")), "192.168.7.83");
+    }
+
+    fn assert_an_image_is_copied_without_the_registry(&self, standby: &str) {
+        let (guide, lab) = (&self.guide, &self.guide.lab);
+        lab.run(&["registry", "off"]).exits(0);
+        lab.sh(standby, "podman rmi --all --force");
+        guide.run("status").exits(2).prints("lacks the image");
+        guide.run("apply").exits(0).prints("copy docker.io/example/copy:1 from");
+        for node in NODES {
+            assert_eq!(lab.sh(node, "ls /var/lib/containers/bricklayer-copies"), "");
+        }
+        guide.run(&format!("service relocate shop --to {standby} --yes")).exits(0);
+    }
+
     fn assert_checks_that_hang_keep_their_interval_and_end(&self) {
         let began = Instant::now();
         self.output("checked", "sh -c 'touch /tmp/hang; : >/tmp/checks'");
@@ -68,6 +96,7 @@ fn run_all(release: Release) {
     for node in NODES {
         lab.sh(node, "mount -o remount,noexec /run");
     }
+    fs::create_dir_all(lab.path("shop/mq/log")).unwrap();
     guide.run("plan").prints("nested.volumes: ./outer:/var/lib/postgresql");
     guide.run("apply").exits(0);
     guide.run("status").exits(0).prints("healthy");
@@ -78,6 +107,12 @@ fn run_all(release: Release) {
     assert_ne!(shop.addresses("copies", "copies"), shop.addresses("copies.2", "copies-2"));
     shop.assert_a_name_moves_without_a_restart_of_its_client();
     shop.assert_checks_that_hang_keep_their_interval_and_end();
+    shop.output("git", "touch /mq/log/line");
+    let [active, standby] = guide.active_and_standby("shop");
+    shop.assert_the_service_has_its_own_address_beside_sshd(standby);
+    shop.assert_an_image_is_copied_without_the_registry(standby);
+    shop.assert_the_service_has_its_own_address_beside_sshd(active);
+    assert!(!lab.sh(active, "nft list tables").contains("outgoing"));
 }
 
 #[test]

@@ -26,6 +26,8 @@ const ONLY_REDIS: &str = "services:
   echo: *off
   cache: {mem_limit: 96m, cpus: 0.5, healthcheck: {disable: true}, networks: [default], ports: ['6379:6379']}
 ";
+const PACK: &str =
+    r#"cd "$0/node" && tar -cz bricklayer_node/commands.py bricklayer_node/containers/apparmor.py | base64 -w0"#;
 const COUNT: &str = r"import socket
 s = socket.create_connection(('192.168.7.83', 6379), 30); s.send(b'INCR n\r\n'); print(int(s.recv(30)[1:]))";
 
@@ -65,4 +67,25 @@ fn a_container_has_its_limits_and_survives_a_power_cut() {
     complete(&format!("service relocate shop --to {active} --yes --timeout 15m"));
     report(&format!("Redis has counted to {}", count_on(last)));
     assert_eq!(lab.owner(standby, "shop").as_deref(), Some(active));
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn with_apparmor_a_container_without_new_privileges_can_send_signals() {
+    let (node, lab) = (NODES[0], Lab::up_machines_with_apparmor(&NODES[..1]));
+    lab.run(&["registry", node]).exits(0);
+    let (root, option) = (env!("CARGO_MANIFEST_DIR"), "--security-opt=no-new-privileges");
+    let package = std::process::Command::new("sh").args(["-c", PACK, root]).output();
+    lab.sh(node, &format!("echo {} | base64 -d | tar -xz", String::from_utf8(package.unwrap().stdout).unwrap()));
+    let program =
+        format!("from bricklayer_node.containers import apparmor; print(*apparmor.options_for([{option:?}]))");
+    let profile = lab.sh(node, &format!("python3 -c '{program}'"));
+    let run = |profile: &str, script: &str| {
+        let options = format!("--rm --network=none --cap-add=SYS_ADMIN {option} {}", profile.trim());
+        lab.try_sh(node, &format!("podman run {options} docker.io/library/busybox:1 sh -c '{script}'"))
+    };
+    let signal = "busybox sleep 60 & kill $!";
+    run("", signal).exits(1).prints("Permission denied");
+    run(&profile, signal).exits(0);
+    run(&profile, "busybox mount -t tmpfs none /bin").prints("Permission denied");
 }
