@@ -3,7 +3,8 @@ set -eu
 umask 077
 mkdir -p -- "${2%/*}"
 rm -f -- "$2"
-needed=$(($(podman image inspect --format '{{.Size}}' "$1") / 1048576 + 512))
+bytes=$(podman image inspect --format '{{.Size}}' "$1")
+needed=$((bytes / 1048576 + 512))
 if [ "$(df --block-size=1M --output=avail -- "${2%/*}" | tail -n 1)" -lt "$needed" ]; then
   echo "a copy of the image needs $needed MiB in ${2%/*} on $(uname -n): free that space" >&2
   exit 1
