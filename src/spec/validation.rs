@@ -13,6 +13,7 @@ use crate::model::{Finding, Findings, Located, Severity, SpecPath};
 pub(super) fn check(parsed: &mut ParsedSpec, root: &YamlNode) -> Vec<Located> {
     let mut derived = Findings::default();
     (SpecRoles::get().derive)(&mut parsed.spec, &mut derived);
+    desired::shared_folders::add_dependencies(&mut parsed.spec);
     let mut findings = desired::check_all(&parsed.spec);
     // A cluster may have to stay without lockstep, so the spec must also be valid without that default.
     if !findings.has_errors() && parsed.invalid.is_empty() {

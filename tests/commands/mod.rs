@@ -2,6 +2,7 @@
 
 mod compose;
 mod controls;
+mod folders;
 mod names;
 mod office;
 mod options;

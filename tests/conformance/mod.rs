@@ -227,6 +227,7 @@ const SCRIPTS_WITHOUT_STEPS: &[&str] = &[
     // They need containers. `tests/scripts` tests them, and `tests/soak/compose` runs them.
     "query-application",
     "query-forwarding",
+    "query-node-path",
     // They need an image with a database. The lab's test of MariaDB runs them.
     "make-mariadb",
     "query-mariadb-data",

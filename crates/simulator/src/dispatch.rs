@@ -151,6 +151,7 @@ fn program_fake(name: &str) -> Option<Fake> {
         "pull-container-image" => programs::containers::pull,
         "query-application" => programs::containers::query_application,
         "query-container-files" => programs::containers::query_files,
+        "query-node-path" => files::query_node_path,
         "query-forwarding" => programs::containers::query_forwarding,
         programs::containers::PROGRAM => programs::containers::update,
         "query-mariadb-data" => programs::mariadb::query_data,

@@ -12,7 +12,7 @@ from dataclasses import replace
 from .. import snapshots
 from ..commands import RESTART_IS_USELESS, TRY_LATER, one_line, within
 from ..files import replace_file
-from . import firewall, hosts, networks, outgoing, podman, settings
+from . import firewall, hosts, nas, networks, outgoing, podman, settings
 from .container import Container
 from .jobs import JobRecord
 from .launch import Launch, Site
@@ -22,6 +22,8 @@ from .storage import Storage, declared_volumes, uses
 
 # systemd kills all that is left after 90 s.
 STOP_SECONDS = 80
+# A container that was killed this long ago may wait for a NAS.
+KILL_SECONDS = 2
 # How long a restart waits for the start, which depends on the other containers.
 START_SECONDS = 60
 
@@ -42,7 +44,8 @@ def with_images(container: Definition, all: dict[str, Definition], images: dict[
         volumes.update(
             {path: {**it, "read_only": read_only} for path, it in declared_volumes(all[name], images[name]).items()}
         )
-    return replace(container, image=images[container.name].id, volumes={**volumes, **container.volumes})
+    volumes.update(container.volumes)
+    return nas.with_found_paths(replace(container, image=images[container.name].id, volumes=volumes))
 
 
 class Application:
@@ -69,7 +72,7 @@ class Application:
             if not self.containers:
                 self.keep(new)
             accepted()
-            volumes = [use for name, it in wanted.items() for use in uses(it, images[name])]
+            volumes = [use for name, it in wanted.items() for use in uses(it, images[name]) if use.kind != "nas"]
             storage = Storage(next(iter(wanted.values())).storage)
             with_new_folder = storage.create_missing(volumes)
             networks.check_subnets(wanted.values())
@@ -77,6 +80,8 @@ class Application:
                 # If a later step fails, the next plan has these containers again, even after the edit is undone.
                 self.keep(self.settings.without(changed))
             self.stop(changed)
+            self.site.nas.release_others(wanted.values())
+            self.site.shared.follow({name: (it, images[name]) for name, it in wanted.items()})
             checksum = base64.b64encode(hashlib.sha256(new.text.encode()).digest()).decode()
             snapshots.take_before_update(storage.root.parent, checksum)
             # A program can write its files while it stops.
@@ -128,17 +133,25 @@ class Application:
             free = left - {other for it in left for other in self.containers[it].definition.depends_on} or set(left)
             for name in free:
                 self.containers[name].stop(deadline)
+            began = time.monotonic()
             for name in free:
-                self.containers[name].join()
+                self.await_end(self.containers[name], began, deadline)
                 del self.containers[name]
             left -= free
+
+    def await_end(self, container: Container, began: float, deadline: float) -> None:
+        killed_at = min(began + container.definition.stop_grace_period, deadline)
+        while container.is_alive():
+            if (now := time.monotonic()) > killed_at + KILL_SECONDS:
+                self.site.nas.abort(container.definition, only_faulty=now < deadline + KILL_SECONDS)
+            container.join(0.2)
 
     def check(self) -> tuple[int, str]:
         """Each container restarts by itself, so no result asks Pacemaker for a recovery."""
         if self.lock.locked() or not self.settings.text:
             return TRY_LATER, "its volumes and containers are being prepared"
         containers = dict(self.containers)
-        states = [(name, *it.state) for name, it in containers.items()]
+        states = [(name, *(self.site.nas.problem(it.definition) or it.state)) for name, it in containers.items()]
         states += [(name, "is missing", True) for name in self.settings.containers.keys() - containers.keys()]
         problems = [
             (not is_lasting, text.startswith("waits"), f"{name} {text}") for name, text, is_lasting in states if text

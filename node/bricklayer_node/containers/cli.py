@@ -1,6 +1,6 @@
 """`run SERVICE` runs an application, and `clean SERVICE` follows it. The next three ask it.
 
-These are `check SERVICE`, `update SERVICE` and `restart SERVICE CONTAINER`.
+These are `check SERVICE`, `update SERVICE` and `restart SERVICE CONTAINER`. An application starts `guard-nas`.
 The unit of a single container runs `prepare [NETWORK]` and `forget-flows PORT...`. The supervisor runs `repair`.
 """
 
@@ -40,6 +40,7 @@ def main(command: str, *arguments: str) -> None:
         "check": lambda service: ask("check", service, 1),
         "update": lambda service: ask("update", service, TRY_LATER),
         "restart": restart,
+        "guard-nas": lazily("nas_guard", "guard"),
         "prepare": lazily("networks", "prepare"),
         "forget-flows": lazily("firewall", "forget_flows"),
         "repair": lazily("firewall", "repair"),

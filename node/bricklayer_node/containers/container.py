@@ -42,6 +42,8 @@ class Container(threading.Thread):
         # What is wrong, and whether that is more than a start.
         self.state = ("is starting", False)
         self.failures = 0
+        # Whether it was stopped only to get a new folder.
+        self.is_replaced = False
 
     def stop(self, deadline: float) -> None:
         self.stop_by = deadline
@@ -64,7 +66,11 @@ class Container(threading.Thread):
                 if record.is_complete():
                     return self.finish()
                 record.forget()
+                self.is_replaced = False
                 status = self.run_once()
+                if self.is_replaced:
+                    remove(self.launch.name)
+                    continue
                 if status == 0 and self.is_job() and not self.is_stopping.is_set():
                     # Without a `restart`, it may be a worker that has ended. The next start brings that back.
                     if self.definition.is_job or self.definition.restart == "never":
@@ -100,12 +106,19 @@ class Container(threading.Thread):
     def await_others(self) -> bool:
         while not self.is_stopping.is_set():
             awaited = next((name for name, it in self.definition.depends_on.items() if not self.is_met(name, it)), None)
-            if not self.failures:
-                self.state = (f"waits for {awaited}" if awaited else "is starting", False)
-            if not awaited:
+            site = self.launch.site
+            obstacle = site.nas.problem(self.definition) or site.shared.obstacle(self.definition)
+            if obstacle or not self.failures:
+                self.state = obstacle or (f"waits for {awaited}" if awaited else "is starting", False)
+            if not awaited and not obstacle:
                 return True
-            self.is_stopping.wait(0.02 if not self.failures and self.is_young(awaited) else 0.5)
+            is_brief = self.is_young(awaited) if awaited else not self.state[1]
+            self.is_stopping.wait(0.02 if not self.failures and is_brief else 0.5)
         return False
+
+    def folders(self) -> object:
+        """Changes if a folder that it mounts is replaced."""
+        return self.launch.site.shared.identity(self.definition), self.launch.site.nas.identity(self.definition)
 
     def is_young(self, name: str) -> bool:
         return name in self.all and not self.all[name].state[1]
@@ -118,21 +131,23 @@ class Container(threading.Thread):
 
     def run_once(self) -> int:
         """Returns the exit status of the container."""
+        folders, pids = self.folders(), self.launch.site.shared.pids
         with self.start_lock:
-            pid = self.launch.start()
+            pids[self.definition.name] = pid = self.launch.start()
         self.conditions = frozenset({"started"})
         with suppress(ProcessLookupError):
             process = os.pidfd_open(pid)
             try:
-                if not self.watch(process):
+                if not self.watch(process, folders):
                     seconds = self.definition.stop_grace_period
                     left = self.stop_by - time.monotonic() if self.is_stopping.is_set() else seconds
                     podman("stop", f"--time={max(0, int(min(seconds, left)))}", self.launch.name)
             finally:
                 os.close(process)
+        del pids[self.definition.name]
         return int(podman("wait", "--interval=10ms", self.launch.name))
 
-    def watch(self, process: int) -> bool:
+    def watch(self, process: int, folders: object) -> bool:
         """Returns true once the container has ended, and false if it has to be stopped."""
         health, began, failed_checks = self.health, time.monotonic(), 0
         clock = StorageClock(mounted_volumes, 0, 0)
@@ -141,6 +156,14 @@ class Container(threading.Thread):
             is_ready = "healthy" in self.conditions
             if select.select([process], [], [], 0.5 if is_ready else 0.05)[0]:
                 return True
+            if self.launch.site.nas.problem(self.definition):
+                # A check would hang, and a restart would not help.
+                failed_checks = 0
+                continue
+            if self.folders() != folders:
+                self.log(f"a folder of {self.definition.name} was replaced: restarting it")
+                self.is_replaced = True
+                return False
             now = time.monotonic()
             if now - began > STABLE_SECONDS and is_ready and not failed_checks:
                 self.failures, self.state = 0, ("", False)

@@ -16,9 +16,11 @@ from ..commands import Word
 from ..files import read_json, replace_file
 from . import apparmor, firewall, hosts
 from .jobs import JobRecord
+from .nas import NasFolders
 from .networks import Attachment
 from .podman import LABEL, Image, in_image, podman
 from .settings import Definition
+from .shared_folders import SharedFolders
 from .storage import Storage, uses
 
 CGROUPS = Path("/sys/fs/cgroup")
@@ -44,6 +46,8 @@ class Site(NamedTuple):
     service: str
     folder: Path
     group: Path | None
+    shared: SharedFolders
+    nas: NasFolders
 
     def in_podman(self, container: str) -> str:
         return f"bricklayer-{self.service}_{container}"
@@ -124,7 +128,10 @@ class Launch(NamedTuple):
     def volume_options(self, folder: Path) -> Iterator[str]:
         storage = Storage(self.definition.storage)
         for use in uses(self.definition, self.image):
-            if use.kind != "host" or os.path.exists(use.source):
+            if use.kind == "nas":
+                source = self.site.nas.source(self.definition.nas[use.target])
+                yield f"--volume={source}:{use.target}{':ro' if use.read_only else ''}"
+            elif use.kind != "host" or os.path.exists(use.source):
                 yield f"--volume={storage.source(use)}:{use.target}{':ro' if use.read_only else ''}"
             elif use.source in read_json(storage.optional).get("paths", ()):
                 print(f"{use.source} does not exist on this node, so {self.definition.name} starts without it")

@@ -14,13 +14,15 @@ from contextlib import suppress
 from .application import Application
 from .client import RESTARTED, run_folder
 from .launch import Site, leave_unit_group
+from .nas import NasFolders
+from .shared_folders import SharedFolders
 
 
 def serve(service: str) -> None:
     folder = run_folder(service)
     # Podman would also use it.
     systemd = os.environ.pop("NOTIFY_SOCKET")
-    application = Application(Site(service, folder, leave_unit_group()))
+    application = Application(Site(service, folder, leave_unit_group(), SharedFolders(), NasFolders()))
 
     class Request(socketserver.StreamRequestHandler):
         def handle(self) -> None:
@@ -51,6 +53,7 @@ def serve(service: str) -> None:
     # It keeps the lock, so that no update follows.
     application.lock.acquire()
     application.stop(list(application.containers))
+    application.site.nas.release_others([])
 
 
 def attempt(application: Application, task: Callable[[], None], result: str) -> tuple[int, str]:

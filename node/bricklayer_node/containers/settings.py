@@ -35,6 +35,7 @@ class Definition:
     options: dict[str, list[str]] = field(default_factory=dict)
     limits: dict[str, str] = field(default_factory=dict)
     volumes: dict[str, dict[str, Any]] = field(default_factory=dict)
+    nas: dict[str, dict[str, Any]] = field(default_factory=dict)
     volumes_from: dict[str, bool] = field(default_factory=dict)
     tmpfs: dict[str, list[str]] = field(default_factory=dict)
     files: dict[str, str] = field(default_factory=dict)

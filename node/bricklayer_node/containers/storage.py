@@ -21,6 +21,7 @@ from typing import Any, NamedTuple
 
 from ..commands import run
 from ..files import make_folder, opened, read_json, replace_file
+from . import shares
 from .podman import Image, in_image, user_ids
 from .settings import Definition
 
@@ -112,6 +113,8 @@ class Storage:
         files = copies(all)
         missing = [it for it in all if it.source not in files and not os.path.lexists(self.source(it))]
         missing = [it for it in missing if it.kind != "host" or not it.read_only]
+        # `shared_folders.py` creates these.
+        missing = [it for it in missing if it.kind != "host" or not shares.around(shares.read(), Path(it.source))]
         for source in sorted({it.source for it in missing}):
             self.create([it for it in missing if it.source == source])
         for use in (it for outer in all if outer.source not in files for it in nested_volumes(outer)):

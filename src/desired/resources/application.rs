@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
-use std::path::Path;
+use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
 use serde::Serialize;
@@ -24,6 +24,18 @@ pub(crate) const EMPTY_MARK: &str = ".bricklayer-empty";
 
 pub(crate) fn is_executable(stored: &FileContents, path: &Path) -> bool {
     stored.get(path).is_some_and(|it| it.starts_with(b"#!")) != stored.contains_key(&Path::new(MODE_MARKS).join(path))
+}
+
+/// An absolute path without `.` and `..`.
+pub(crate) fn normalized(path: &str) -> PathBuf {
+    Path::new(path).components().fold(PathBuf::new(), |mut path, part| {
+        if part == Component::ParentDir {
+            _ = path.pop();
+        } else {
+            path.push(part);
+        }
+        path
+    })
 }
 
 /// A folder on the storage to suggest for a path outside of it. Two paths must never get the same one.
@@ -114,8 +126,25 @@ pub(crate) struct AppVolume {
     pub(crate) at: SpecPath,
     pub(crate) kind: VolumeKind,
     /// An absolute path for [`VolumeKind::Host`], and otherwise one below the application's folder on the storage.
+    /// For [`VolumeKind::Nas`], it is the device.
     pub(crate) source: String,
     pub(crate) read_only: bool,
+    #[serde(skip)]
+    pub(crate) nas: Option<NasMount>,
+}
+
+/// A folder on an NFS or SMB server, which the application mounts itself.
+#[derive(Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct NasMount {
+    #[serde(rename = "type")]
+    pub(crate) kind: String,
+    /// `SERVER:/PATH` or `//SERVER/SHARE`.
+    pub(crate) device: String,
+    /// Without the password.
+    pub(crate) options: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) password: Option<String>,
+    pub(crate) subpath: String,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -128,6 +157,7 @@ pub(crate) enum VolumeKind {
     /// A file or a folder with a copy of the user's files.
     Copy,
     Host,
+    Nas,
 }
 
 #[derive(Clone, PartialEq, Eq, Serialize)]

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use super::role::DatabaseBackup;
 use crate::desired::other_databases::databases_on;
+use crate::desired::rules::services::ServiceResource;
 use crate::desired::sections::backups::{Backup, BackupRepository};
 use crate::desired::{Mount, MountState, Resource, Service, Spec, pacemaker_ids};
 use crate::model::{BackupName, MountName, NodeName, ServiceName, Subject, SubjectKind};
@@ -21,6 +22,10 @@ pub(crate) struct Job<'a> {
     pub(crate) mount_name: &'a MountName,
     pub(crate) mount: &'a Mount,
     pub(crate) nodes: Vec<&'a NodeName>,
+}
+
+fn has_shares(entry: &ServiceResource<'_>) -> bool {
+    !entry.resource.settings().shared_directories(&entry.path).is_empty()
 }
 
 impl<'a> Job<'a> {
@@ -174,6 +179,23 @@ impl<'a> Job<'a> {
     /// The id of the first resource behind the mount. To stop it stops all programs that can use the files.
     pub(super) fn first_program(&self) -> Option<String> {
         self.service.and_then(|(name, service)| pacemaker_ids::after_mount(name, service, self.mount_name))
+    }
+
+    /// The resource that a backup stops, with all behind it. A share keeps running, unless the spec has `stop: true`.
+    pub(super) fn first_stopped(&self) -> Option<String> {
+        let first = self.first_program()?;
+        let (name, service) = self.service?;
+        let behind: Vec<_> = ServiceResource::all(name, service).skip_while(|it| it.id() != first).collect();
+        let is_spared = |it: &&ServiceResource<'_>| matches!(it.resource, Resource::Ip(_)) || has_shares(it);
+        let spares = self.desired.stop.is_none() && behind.iter().take_while(is_spared).any(has_shares);
+        Some(behind.iter().find(|it| spares && !is_spared(it)).map_or(first, ServiceResource::id))
+    }
+
+    /// A server of shares that each backup stops only because of its place in the list.
+    pub(super) fn interrupted_share(&self) -> Option<ServiceResource<'a>> {
+        let first = self.first_stopped().filter(|_| self.desired.stop.is_none() && self.stops())?;
+        let (name, service) = self.service?;
+        ServiceResource::all(name, service).skip_while(|it| it.id() != first).find(has_shares)
     }
 
     pub(crate) fn subject(&self) -> Subject {

@@ -53,8 +53,9 @@ pub(super) fn explain(
 /// Says what the default costs, when a backup begins to stop its service without being asked to.
 pub(super) fn warn_of_stops(job: &Job<'_>, findings: &mut Findings) {
     let Some((service, _)) = job.service.filter(|_| job.desired.stop.is_none() && job.stops()) else { return };
+    let part = if job.first_stopped() == job.first_program() { "" } else { "the programs behind the shares of " };
     let message = format!(
-        "each backup {} stops service {service} while it saves the last changes, so that its databases restore",
+        "each backup {} stops {part}service {service} while it saves the last changes, so that its databases restore",
         job.name
     );
     if !findings.0.iter().any(|it| it.message == message) {

@@ -119,6 +119,12 @@ fn check_files(job: &Job<'_>, path: &SpecPath, findings: &mut Findings) {
     } else if let Some((message, hint)) = inconsistency(job) {
         findings.error_if_new(path.clone(), "backup-source", message, hint);
     }
+    if let Some(share) = job.interrupted_share() {
+        let key = share.resource.key();
+        let message = format!("backup {} stops the programs before `{key}`, and so also its shares", job.name);
+        let hint = format!("list `{key}` and `ip` before the other programs, or write `stop: true` in the backup");
+        findings.warn(share.path, "backup-source", message, hint);
+    }
     for (service, ..) in job.left_out().filter(|_| !job.spec.exceptions.contains_key(&Exception::NoBackup)) {
         if job.spec.backups.values().all(|it| it.service.as_ref() != Some(service)) {
             let message =

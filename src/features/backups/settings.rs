@@ -99,8 +99,8 @@ fn of_files(job: &Job<'_>) -> impl Iterator<Item = (&'static str, String)> {
     let values = [
         lock_holders(job),
         job.desired.before.as_ref().map(|_| ("before", "yes".to_owned())),
-        job.first_program().filter(|_| job.stops()).map(|id| ("stop", id)),
-        job.first_program().filter(|_| !job.stops() && job.stops_without_snapshot()).map(|id| ("fallback_stop", id)),
+        job.first_stopped().filter(|_| job.stops()).map(|id| ("stop", id)),
+        job.first_stopped().filter(|_| !job.stops() && job.stops_without_snapshot()).map(|id| ("fallback_stop", id)),
         job.has_database_files().then(|| ("has_database", "yes".to_owned())),
         Some(("databases", database_paths(job))).filter(|(_, paths)| !paths.is_empty()),
     ];

@@ -7,6 +7,7 @@ pub(super) mod images;
 pub(super) mod leftovers;
 pub(super) mod mappings;
 pub(super) mod mariadb;
+mod node_paths;
 mod obstacles;
 mod rules;
 mod sources;
@@ -67,7 +68,14 @@ impl GeneratedFiles for Containers {
 fn further_packages(entry: &ServiceResource<'_>, family: Family) -> impl Iterator<Item = &'static str> + use<> {
     let has_udp = mappings::all_ports(entry).iter().any(|(it, _)| it.mapping.is_udp);
     let conntrack = if family == Family::RedHat { "conntrack-tools" } else { "conntrack" };
-    mappings::private_network(entry).map(|_| "aardvark-dns").into_iter().chain(has_udp.then_some(conntrack))
+    let nfs = if family == Family::RedHat { "nfs-utils" } else { "nfs-common" };
+    let clients = compose::nas_mounts(entry.resource).map(|it| if it.kind == "cifs" { "cifs-utils" } else { nfs });
+    let clients: BTreeSet<_> = clients.collect();
+    mappings::private_network(entry)
+        .map(|_| "aardvark-dns")
+        .into_iter()
+        .chain(has_udp.then_some(conntrack))
+        .chain(clients)
 }
 
 impl Packages for Containers {

@@ -38,19 +38,16 @@ pub(super) fn block_settings(cx: &PlanContext<'_>, found: &mut Assessment) {
 /// A node that lacks a path of a deployed resource is a problem in `status`.
 pub(super) fn warn_of_missing_paths(cx: &PlanContext<'_>, findings: &mut Findings) {
     for entry in mappings::with_containers(cx.spec) {
-        for (source, node) in missing_paths(cx, &entry).into_iter().filter(|_| is_unchanged(cx, &entry)) {
-            let (message, hint) = source.missing_on(node);
+        for (message, hint) in missing_paths(cx, &entry).into_iter().filter(|_| is_unchanged(cx, &entry)) {
             findings.warn(entry.path.clone(), "container-volume", message, hint);
         }
     }
 }
 
-fn missing_paths<'a>(cx: &PlanContext<'a>, entry: &ServiceResource<'a>) -> Vec<(sources::HostPath<'a>, &'a NodeName)> {
+fn missing_paths(cx: &PlanContext<'_>, entry: &ServiceResource<'_>) -> Vec<(String, String)> {
     let nodes = cx.spec.eligible_nodes(entry.service);
-    let lacking = |it: &sources::HostPath<'_>| {
-        nodes.iter().copied().filter(|node| it.exists_on(cx, node).known() == Some(&false)).min()
-    };
-    sources::provided(cx.spec, entry).into_iter().filter_map(|it| lacking(&it).map(|node| (it, node))).collect()
+    let first_fault = |it: &sources::HostPath<'_>| nodes.iter().filter_map(|node| it.fault_on(cx, node)).min();
+    sources::provided(cx.spec, entry).iter().filter_map(first_fault).collect()
 }
 
 fn refusals<'a>(cx: &PlanContext<'a>, entry: &ServiceResource<'a>) -> Vec<Blocked> {
@@ -68,8 +65,7 @@ fn refusals<'a>(cx: &PlanContext<'a>, entry: &ServiceResource<'a>) -> Vec<Blocke
         errors.0.extend(cx.spec.errors_if_new.iter().filter(|it| it.path.0.starts_with(own)).cloned());
     }
     let errors = errors.0.into_iter().map(|it| (it.message, it.hint.unwrap_or_default()));
-    let missing = missing_paths(cx, entry).into_iter().map(|(it, node)| it.missing_on(node));
-    let all = errors.chain(missing.map(|(message, hint)| (message, hint.to_owned())));
+    let all = errors.chain(missing_paths(cx, entry));
     let all = all.chain(neighbours::applications::obstacles(cx, entry));
     let all: Vec<Blocked> = all.map(|(message, hint)| Blocked::new(Cause::Refused, message, hint)).collect();
     if all.is_empty() || is_unchanged(cx, entry) { Vec::new() } else { all }

@@ -3,35 +3,25 @@
 //! A container keeps the file system that was at a path when it started. So a path on shared storage is safe only if
 //! Pacemaker mounts that storage before the container, on the same node, and stops the container first.
 
-use std::collections::BTreeSet;
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 
 use super::mappings;
-use crate::desired::resources::application::{SYSTEM_PATHS, VolumeKind, relative_twin};
+use crate::desired::resources::application::{SYSTEM_PATHS, VolumeKind, normalized, relative_twin};
 use crate::desired::rules::services::{ServiceResource, all_resources};
+use crate::desired::shared_folders::depends;
 use crate::desired::{Mount, MountState, Resource, Service, Spec, Volume};
-use crate::model::{Findings, MountName, NodeName, Observed, Relation, ServiceName, SpecPath};
-use crate::observed::PlanContext;
-use crate::tools::node;
+use crate::model::{Findings, MountName, Relation, ServiceName, SpecPath};
+
+/// No NAS is mounted in these folders.
+const OF_NODE: &str = "/bin /boot /dev /etc /lib /proc /run /sbin /sys /tmp /usr /var/log /var/run /var/tmp";
 
 /// One item of `volumes` with an absolute path.
 pub(super) struct HostPath<'a> {
     pub(super) container: &'a str,
     at: SpecPath,
     pub(super) path: PathBuf,
-    target: &'a str,
-    is_writable: bool,
-}
-
-fn normalized(path: &str) -> PathBuf {
-    Path::new(path).components().fold(PathBuf::new(), |mut path, part| {
-        if part == Component::ParentDir {
-            _ = path.pop();
-        } else {
-            path.push(part);
-        }
-        path
-    })
+    pub(super) target: &'a str,
+    pub(super) is_writable: bool,
 }
 
 fn all<'a>(entry: &ServiceResource<'a>) -> Vec<HostPath<'a>> {
@@ -74,20 +64,12 @@ fn owner<'a>(spec: &'a Spec, mount: &MountName) -> Option<(&'a ServiceName, &'a 
     spec.present_services().find(|(_, it)| lists(&it.resources, mount))
 }
 
-/// Whether a chain of these relations leads from `service` to `other`.
-fn depends(spec: &Spec, service: &Service, relations: &[Relation], other: &ServiceName) -> bool {
-    let (mut reached, mut left) = (BTreeSet::new(), vec![service]);
-    while let Some(service) = left.pop() {
-        let next = service.relations().filter(|(relation, name)| relations.contains(relation) && reached.insert(*name));
-        left.extend(next.filter_map(|(_, name)| spec.services.get(name)));
-    }
-    reached.contains(other)
-}
-
 /// Whether the mount is there for as long as the resource runs.
 fn is_usable(spec: &Spec, entry: &ServiceResource<'_>, mount: &MountName) -> bool {
-    let follows =
-        |owner| [Relation::With, Relation::After].into_iter().all(|it| depends(spec, entry.service, &[it], owner));
+    let follows = |owner| {
+        spec.first_leader(entry.service_name) == spec.first_leader(owner)
+            && depends(spec, entry.service, &[Relation::After], owner)
+    };
     lists(&entry.service.resources[..entry.index], mount)
         || entry.service.needs_mounts.contains(mount)
         || owner(spec, mount).is_some_and(|(name, _)| follows(name))
@@ -125,8 +107,11 @@ fn conflict(spec: &Spec, entry: &ServiceResource<'_>, path: &Path) -> Option<(St
         Some((other, its)) => {
             let can_follow = entry.service.with.as_ref().is_none_or(|it| it == other)
                 && !depends(spec, its, &[Relation::With, Relation::After, Relation::ApartFrom], service);
+            let is_beside = spec.first_leader(service) == spec.first_leader(other)
+                && !depends(spec, its, &[Relation::With, Relation::After], service);
             let hint = match (is_inside, can_follow) {
                 (false, _) => "mount only the folders that the container needs".to_owned(),
+                _ if is_beside => format!("add {other} to `after` of service {service}"),
                 (true, true) => {
                     format!(
                         "add `with: {other}` and `after: [{other}]` to service {service}, so that both stay on one node"
@@ -141,13 +126,20 @@ fn conflict(spec: &Spec, entry: &ServiceResource<'_>, path: &Path) -> Option<(St
     })
 }
 
+/// Whether a path that an application writes to has to be on a NAS. Only the nodes can show whether it is.
+pub(super) fn is_for_nas(spec: &Spec, path: &Path) -> bool {
+    let meets = |other: &str| path.starts_with(other) || Path::new(other).starts_with(path);
+    let bricks = spec.volumes.values().flat_map(Volume::all_bricks).map(|it| it.path.as_str());
+    !OF_NODE.split(' ').chain(spec.mounts.values().map(|it| it.path.as_str())).chain(bricks).any(meets)
+}
+
 pub(super) fn check(spec: &Spec, entry: &ServiceResource<'_>, findings: &mut Findings) {
     let is_compose = matches!(entry.resource, Resource::Compose(_));
     let code = if is_compose { "compose-storage" } else { "container-volume" };
     for source in all(entry) {
         let is_kept = mounts_around(spec, &source.path).any(|(name, _)| is_usable(spec, entry, name));
         let conflict = conflict(spec, entry, &source.path);
-        if source.is_writable && !is_kept {
+        if source.is_writable && !is_kept && !(is_compose && is_for_nas(spec, &source.path)) {
             let (message, hint) = conflict.unwrap_or_else(|| local_path(&source, is_compose));
             findings.error(source.at, code, message, hint);
         } else if let Some((message, hint)) = conflict {
@@ -198,7 +190,10 @@ pub(super) fn provided<'a>(spec: &Spec, entry: &ServiceResource<'a>) -> Vec<Host
         matches!(entry.resource, Resource::Compose(_)) && SYSTEM_PATHS.iter().any(|it| path == Path::new(it))
     };
     let mut all = all(entry);
-    all.retain(|HostPath { path, .. }| {
+    all.retain(|HostPath { path, is_writable, .. }| {
+        if *is_writable && is_for_nas(spec, path) {
+            return true;
+        }
         let is_socket = follows_program && ["/run", "/var/run"].iter().any(|it| path.starts_with(it));
         let is_written = files.iter().any(|it| Path::new(it.as_str()).starts_with(path));
         let is_shared = spec
@@ -208,17 +203,4 @@ pub(super) fn provided<'a>(spec: &Spec, entry: &ServiceResource<'a>) -> Vec<Host
         !(is_socket || is_written || is_shared || is_optional(path))
     });
     all
-}
-
-impl HostPath<'_> {
-    pub(super) fn exists_on(&self, cx: &PlanContext<'_>, node: &NodeName) -> Observed<bool> {
-        cx.query(node, &node::has_path(&self.path.to_string_lossy()))
-    }
-
-    /// The message and the hint for a node without this path.
-    pub(super) fn missing_on(&self, node: &NodeName) -> (String, &'static str) {
-        let message =
-            format!("{node} lacks {}, so container {} cannot start there", self.path.display(), self.container);
-        (message, "provide that path on each node, or remove it from `volumes`")
-    }
 }

@@ -14,8 +14,7 @@ impl Problems for Containers {
         let of_resource = |entry: ServiceResource<'_>| {
             let node = PacemakerState::observed(cx).known()?.node_running(cx.spec, &entry.id())?;
             let sources = sources::provided(cx.spec, &entry).into_iter();
-            let missing =
-                sources.filter(|it| it.exists_on(cx, node).known() == Some(&false)).map(|it| it.missing_on(node));
+            let missing = sources.filter_map(|it| it.fault_on(cx, node));
             let mut all = closed(cx, entry.service_name, node);
             all.extend(missing.map(|(message, hint)| format!("{message}: {hint}")));
             Some(all)

@@ -18,10 +18,8 @@ impl TakeoverCheck for Containers {
                 gaps.need(&images.on(image, to));
             }
             for source in sources::provided(cx.spec, &images.entry) {
-                if gaps.need(&source.exists_on(cx, to)) == Some(&false) {
-                    let (message, hint) = source.missing_on(to);
-                    gaps.on_node.push(format!("{message}: {hint}"));
-                }
+                gaps.need(&source.state_on(cx, to));
+                gaps.on_node.extend(source.fault_on(cx, to).map(|(message, hint)| format!("{message}: {hint}")));
             }
             for (container, path) in devices(images.entry.resource) {
                 if is_lacking(gaps, path) {

@@ -1,6 +1,7 @@
 //! The files of a Samba server on each node.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
 use serde_json::json;
 use sha2::{Digest, Sha256};
@@ -77,6 +78,13 @@ fn objects(service: &ServiceName, samba: &Samba) -> String {
     std::iter::once(format!("sid S-1-5-21-{a}-{b}-{c}\n")).chain(users).chain(shares).collect()
 }
 
+/// A service without an address is reached at that of the service that it follows.
+fn addresses(spec: &Spec, entry: &ServiceResource<'_>) -> Vec<IpAddr> {
+    let chain = std::iter::successors(Some(entry.service), |it| spec.services.get(it.with.as_ref()?));
+    let first = chain.take(spec.services.len()).find(|it| it.addresses().next().is_some());
+    first.into_iter().flat_map(|it| it.addresses().map(|it| it.address)).collect()
+}
+
 fn server(spec: &Spec, entry: &ServiceResource<'_>, samba: &Samba, store: Option<&AbsPath>) -> String {
     let has = |settings: &Settings, names: &[&str]| settings::value(settings, names).is_some();
     let applies = |share: &SambaShare, names: &[&str]| has(&share.settings, names) || has(&samba.settings, names);
@@ -103,7 +111,7 @@ fn server(spec: &Spec, entry: &ServiceResource<'_>, samba: &Samba, store: Option
         "synced": synced,
         "store": store.map(|mount| format!("{mount}/{STATE}/smbpasswd")),
         "private": private,
-        "addresses": entry.service_addresses().collect::<Vec<_>>(),
+        "addresses": addresses(spec, entry),
         // `hosts allow` always admits the loopback address.
         "filtersHosts": samba.shares.values().any(|share| applies(share, &["hosts allow", "allow hosts"])),
         "shares": checked.collect::<Vec<_>>(),

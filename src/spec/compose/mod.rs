@@ -17,6 +17,7 @@ mod labels;
 mod loader;
 mod merging;
 mod missing;
+mod nas;
 mod networks;
 mod options;
 mod ports;
@@ -109,6 +110,7 @@ fn containers(project: &Project<'_>, compose: &Compose, tree: &YamlNode) -> BTre
             own.finish();
         }
     }
+    passwords.volumes(&keys.entries("volumes"));
     passwords.finish();
     keys.refuse(&[("models", "run the model in a container of its own")]);
     keys.finish();

@@ -105,7 +105,7 @@ fn one_run_locates_all_that_cannot_work() {
     ports: ['80:80', 'eighty:80', '3000']
     volumes:
       - /var/run/docker.sock:/var/run/docker.sock:ro
-      - /opt/data:/data
+      - /etc/data:/data
       - ../other:/other
       - unknown:/unknown
     depends_on: [bd]
@@ -124,7 +124,7 @@ fn one_run_locates_all_that_cannot_work() {
         "compose.yaml:5: this is not a pair of ports",
         "compose.yaml:5: port 3000 is not published",
         "compose.yaml:7: there is no Docker socket, because only the cluster may start containers",
-        "compose.yaml:8: a failover would lose the files in /opt/data",
+        "compose.yaml:8: a failover would lose the files in /etc/data",
         "compose.yaml:9: ../other is not on the storage of the service",
         "compose.yaml:10: there is no volume `unknown`",
         "compose.yaml:11: there is no service `bd`",

@@ -2,9 +2,10 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use super::interpolation::VariableUse;
-use crate::model::{Finding, Located, Position, Severity, SpecPath, did_you_mean};
+use crate::model::{Finding, Located, OtherFile, Position, Severity, Source, SpecPath, did_you_mean};
 use crate::spec::passwords::is_secret_name;
 use crate::spec::yaml_tree::{YamlNode, YamlValue};
 
@@ -123,6 +124,20 @@ impl<'a> Value<'a> {
     /// Reports what has no effect here, or another one than in Docker.
     pub(super) fn differs(&self, message: impl Into<String>, hint: impl Into<String>) {
         self.log.warn(self.key, "compose-differs", message, hint);
+    }
+
+    /// A position and a message that do not show the line, because that can have a password.
+    pub(super) fn hidden_line(&self, problem: &str) -> (Position, String) {
+        let at = &self.node.at;
+        let name = at.file.as_ref().map(|it| it.0.name.clone()).unwrap_or_default();
+        let message = format!("line {} of {} {problem}", at.line, name.rsplit('/').next().unwrap_or_default());
+        let file = Some(OtherFile(Arc::new(Source { name, text: String::new() })));
+        (Position { file, ..at.clone() }, message)
+    }
+
+    pub(super) fn invalid_line(&self, problem: &str, hint: &str) {
+        let (at, message) = self.hidden_line(problem);
+        self.log.error(&at, "compose-value", message, hint);
     }
 
     pub(super) fn is_map(&self) -> bool {

@@ -6,14 +6,13 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 use super::dotenv::is_comment;
 use super::interpolation::VariableUse;
 use super::interpolation::is_secret_use;
 use super::scalars;
 use super::value::{FindingLog, Value};
-use crate::model::{OtherFile, Position, Source};
+use crate::model::Position;
 use crate::spec::passwords::{self, can_be_secret, is_secret_name};
 
 const CODE: &str = "compose-password";
@@ -97,6 +96,23 @@ impl PasswordCheck<'_> {
             .for_each(|(key, it)| self.public(key, &it));
     }
 
+    /// The options of a volume on a NAS can have a password.
+    pub(super) fn volumes(&mut self, volumes: &[(&str, Value<'_>)]) {
+        for options in volumes.iter().filter_map(|(_, it)| it.keys().get("driver_opts")?.keys().get("o")) {
+            for used in &self.notes.at(&options) {
+                let option = used.before.rsplit(',').next().unwrap_or_default().trim_start();
+                if !option.starts_with("pass") && !option.contains('%') && !is_secret_use(used, "") {
+                    continue;
+                }
+                self.secret(used, &options);
+                if used.value.as_deref().is_some_and(|it| it.replace(",,", "").contains(',')) {
+                    let message = format!("{} has a comma, which would end the password", used.name);
+                    self.log.error(options.position(), CODE, message, "write `,,` for each comma in it");
+                }
+            }
+        }
+    }
+
     /// The `content` of an entry in `secrets` or `configs`.
     pub(super) fn content(&mut self, content: &Value<'_>, is_secret: bool) {
         for used in self.notes.at(content).iter().filter(|it| is_secret || is_secret_use(it, "")) {
@@ -129,11 +145,8 @@ impl PasswordCheck<'_> {
 
     /// The message does not show the line, because that has a password.
     fn refuse_line(&self, value: &Value<'_>, problem: &str, hint: &str) {
-        let at = &value.node.at;
-        let name = at.file.as_ref().map(|it| it.0.name.clone()).unwrap_or_default();
-        let message = format!("line {} of {} {problem}", at.line, name.rsplit('/').next().unwrap_or_default());
-        let file = Some(OtherFile(Arc::new(Source { name, text: String::new() })));
-        self.log.error_if_new(&Position { file, ..at.clone() }, CODE, message, hint);
+        let (at, message) = value.hidden_line(problem);
+        self.log.error_if_new(&at, CODE, message, hint);
     }
 
     /// YAML reads `007` as a number, and ` #` as the start of a comment.

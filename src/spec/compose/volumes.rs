@@ -11,9 +11,11 @@ use super::folder::{DATA_MARK, LocalContent, inside, is_configuration};
 use super::loader::Project;
 use super::missing::{self, MissingPath};
 use super::networks::is_name;
-use super::scalars;
 use super::value::{KeyReader, Value};
-use crate::desired::resources::application::{AppContainer, AppVolume, SYSTEM_PATHS, VolumeKind, relative_twin};
+use super::{nas, scalars};
+use crate::desired::resources::application::{
+    AppContainer, AppVolume, NasMount, SYSTEM_PATHS, VolumeKind, relative_twin,
+};
 use crate::model::shell_word;
 
 pub(super) enum DeclaredVolume<'a> {
@@ -21,6 +23,8 @@ pub(super) enum DeclaredVolume<'a> {
     Folder(&'a str),
     /// The value of `device`.
     Path(Value<'a>),
+    /// `None` if it has an error.
+    Nas(Option<NasMount>),
 }
 
 pub(super) type NamedVolumes<'a> = BTreeMap<&'a str, DeclaredVolume<'a>>;
@@ -28,7 +32,7 @@ pub(super) type NamedVolumes<'a> = BTreeMap<&'a str, DeclaredVolume<'a>>;
 pub(super) fn named<'a>(section: Option<Value<'a>>, project: &str) -> NamedVolumes<'a> {
     let mut all = NamedVolumes::new();
     for (name, value) in section.map(|it| it.entries()).unwrap_or_default() {
-        let (keys, mut path) = (value.keys(), None);
+        let (keys, mut other) = (value.keys(), None);
         if !is_name(name) {
             value.invalid(format!("`{name}` is not a valid name of a volume"), "use letters, digits, `-`, `_` and `.`");
         }
@@ -37,11 +41,18 @@ pub(super) fn named<'a>(section: Option<Value<'a>>, project: &str) -> NamedVolum
             driver.unsupported("a volume has no driver here", hint);
         }
         match keys.get("driver_opts").map(|it| it.keys()) {
-            Some(own) if own.text("o").is_some_and(|it| it.contains("bind")) => path = own.required("device"),
+            Some(own) if own.text("type").is_some_and(|it| nas::TYPES.contains(&it)) => {
+                other = Some(DeclaredVolume::Nas(nas::read(&own)));
+                own.accept(&["device", "o"]);
+                own.finish();
+            }
+            Some(own) if own.text("o").is_some_and(|it| it.contains("bind")) => {
+                other = own.required("device").map(DeclaredVolume::Path);
+            }
             Some(own) if own.text("type") == Some("tmpfs") => {
                 own.of.differs(format!("volume {name} is on the storage"), "for files in memory, use `tmpfs`");
             }
-            Some(own) => own.of.unsupported("a volume cannot mount another filesystem", hint),
+            Some(own) => own.of.unsupported("a volume can mount only `type: nfs`, `nfs4` or `cifs`", hint),
             None => {}
         }
         if let Some(external) = keys.get("external").filter(|it| it.is_map() || it.flag()) {
@@ -54,7 +65,7 @@ pub(super) fn named<'a>(section: Option<Value<'a>>, project: &str) -> NamedVolum
         let folder = own.filter(|it| *it != format!("{project}_{name}")).unwrap_or(name);
         keys.ignore(&["labels"], "a volume is a plain folder");
         keys.finish();
-        all.insert(name, path.map_or(DeclaredVolume::Folder(folder), DeclaredVolume::Path));
+        all.insert(name, other.unwrap_or(DeclaredVolume::Folder(folder)));
     }
     all
 }
@@ -178,7 +189,8 @@ fn resolve(
     (value, written): (&Value<'_>, &WrittenVolume<'_>),
     container: &mut AppContainer,
 ) -> Option<AppVolume> {
-    let volume = |kind, source| AppVolume { at: value.path.clone(), kind, source, read_only: written.read_only };
+    let volume =
+        |kind, source| AppVolume { at: value.path.clone(), kind, source, read_only: written.read_only, nas: None };
     let kind = if written.is_populated { VolumeKind::Volume } else { VolumeKind::Folder };
     let path = match written.source.map(|name| (name, declared.get(name))) {
         // `storage.py` has the same name for a volume that only the image declares.
@@ -186,11 +198,14 @@ fn resolve(
         Some((path, _)) if written.is_path => path,
         Some((_, Some(DeclaredVolume::Path(device)))) => device.text()?,
         Some((_, Some(DeclaredVolume::Folder(name)))) => {
-            let below = inside(Path::new(""), written.subpath).filter(|it| !it.to_string_lossy().contains(':'));
-            if below.is_none() {
-                value.invalid("`subpath` is not inside the volume", "write a relative path without `..` and `:`");
-            }
-            return Some(volume(kind, joined(&format!("volumes/{name}"), &below?)));
+            return Some(volume(kind, joined(&format!("volumes/{name}"), &subpath(value, written)?)));
+        }
+        Some((_, Some(DeclaredVolume::Nas(mount)))) => {
+            let subpath = subpath(value, written)?.to_string_lossy().into_owned();
+            let mount = NasMount { subpath, ..mount.clone()? };
+            project.secrets.borrow_mut().extend(mount.password.clone());
+            let source = mount.device.clone();
+            return Some(AppVolume { nas: Some(mount), ..volume(VolumeKind::Nas, source) });
         }
         Some((name, None)) => {
             let hint = format!("add it to `volumes` at the top level; for a folder, write `./{name}`");
@@ -215,6 +230,14 @@ fn resolve(
     };
     let kind = copy(project, (value, &path), written, container)?;
     Some(volume(kind, joined("project", &path)))
+}
+
+fn subpath(value: &Value<'_>, written: &WrittenVolume<'_>) -> Option<PathBuf> {
+    let below = inside(Path::new(""), written.subpath).filter(|it| !it.to_string_lossy().contains(':'));
+    if below.is_none() {
+        value.invalid("`subpath` is not inside the volume", "write a relative path without `..` and `:`");
+    }
+    below
 }
 
 fn joined(folder: &str, below: &Path) -> String {

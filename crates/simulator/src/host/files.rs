@@ -37,6 +37,18 @@ pub fn test(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     Output { status: i32::from(!holds), ..silent() }
 }
 
+/// Simulates `query-node-path PATH`. Each node has a NAS at `/mnt/nas`, unless a test gives it a file with another answer.
+pub fn query_node_path(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
+    let (node, path) = (&world.nodes[at], call.args.first().copied().unwrap_or_default());
+    printed(if std::path::Path::new(path).starts_with("/mnt/nas") {
+        node.files.get("/run/nas-state").map_or("remote\n", |file| &file.text)
+    } else if node.files.contains_key(path) || node.is_directory(path) || is_of_system(path) {
+        "local\n"
+    } else {
+        "missing\n"
+    })
+}
+
 /// The paths of every server that containers like to mount. The simulation has no other use for them.
 fn is_of_system(path: &str) -> bool {
     const PATHS: &str = "/dev /dev/shm /etc/group /etc/hostname /etc/localtime /etc/machine-id /etc/os-release /etc/passwd \

@@ -8,16 +8,23 @@ pub(super) mod rules;
 pub(crate) mod settings;
 pub(crate) mod update;
 
-use crate::desired::Spec;
 use crate::desired::resources::Compose;
+use crate::desired::resources::application::NasMount;
 use crate::desired::resources::compose::unit_name;
 use crate::desired::resources::container::PROGRAM;
 use crate::desired::resources::files::{OnChange, ProgramFile, ProgramFiles, generated};
 use crate::desired::rules::services::ServiceResource;
+use crate::desired::{Resource, Spec};
 use crate::tools::node::installation::UNITS;
 
 /// It has a file with the settings of each application.
 pub(super) const FOLDER: &str = "/etc/bricklayer/compose";
+
+pub(super) fn nas_mounts(resource: &Resource) -> impl Iterator<Item = &NasMount> {
+    let application = if let Resource::Compose(it) = resource { Some(&it.application.0) } else { None };
+    let containers = application.into_iter().flat_map(|it| it.containers.values());
+    containers.flat_map(|it| it.volumes.values()).filter_map(|it| it.nas.as_ref())
+}
 
 pub(super) fn files(spec: &Spec, entry: &ServiceResource<'_>, compose: &Compose) -> ProgramFiles {
     let service = entry.service_name;

@@ -3,19 +3,20 @@
 use super::settings;
 use crate::desired::resources::application::AppContainer;
 use crate::desired::rules::services::all_resources;
-use crate::desired::{Resource, conditions};
+use crate::desired::{Resource, Spec, conditions};
 use crate::model::{Difference, FieldKind};
 use crate::observed::PlanContext;
 use crate::plan::planner::Assessment;
 use crate::tools::node;
 
 /// `validate` refuses a password in any of these keys.
-fn outline(name: &str, container: &AppContainer) -> impl Iterator<Item = Difference> + use<> {
+fn outline(spec: &Spec, name: &str, container: &AppContainer) -> impl Iterator<Item = Difference> + use<> {
     let ports = container.ports.iter().map(|(_, it)| it.clone());
     let volumes = container.volumes.iter().map(|(target, it)| {
         let source = it.source.strip_prefix("project/").map(|it| format!("./{it}"));
         let source = source.as_deref().or(it.source.strip_prefix("volumes/")).unwrap_or(&it.source);
-        format!("{source}:{target}{}", if it.read_only { ":ro" } else { "" })
+        let note = settings::on_nas(spec, it).map_or("", |_| " (on a NAS, and in no backup or snapshot)");
+        format!("{source}:{target}{}{note}", if it.read_only { ":ro" } else { "" })
     });
     let keys = [("image", vec![container.image.clone()]), ("ports", ports.collect()), ("volumes", volumes.collect())];
     let lines = keys
@@ -36,7 +37,7 @@ pub(crate) fn add_to_first_plan(cx: &PlanContext<'_>, found: &mut Assessment) {
             continue;
         }
         for step in steps {
-            step.why.extend(compose.application.0.containers.iter().flat_map(|(name, it)| outline(name, it)));
+            step.why.extend(compose.application.0.containers.iter().flat_map(|(name, it)| outline(cx.spec, name, it)));
         }
     }
 }

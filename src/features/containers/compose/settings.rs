@@ -13,10 +13,11 @@ use sha2::{Digest, Sha256};
 
 use super::FOLDER;
 use crate::desired::resources::Compose;
+use crate::desired::resources::application::{AppVolume, VolumeKind, normalized};
 use crate::desired::rules::services::{ServiceResource, all_resources};
 use crate::desired::{Mount, Resource, Spec};
 use crate::features::containers::images::wanted::WantedImage;
-use crate::features::containers::{mappings, mariadb};
+use crate::features::containers::{mappings, mariadb, sources};
 use crate::model::{Concealed, ServiceName, Stdin};
 
 const FORMAT: u32 = 1;
@@ -47,6 +48,13 @@ pub(crate) fn checksum(spec: &Spec, service: &ServiceName) -> Option<String> {
     })
 }
 
+/// What the node needs to mount a volume that is on a NAS.
+pub(super) fn on_nas(spec: &Spec, volume: &AppVolume) -> Option<Value> {
+    let path = normalized(&volume.source);
+    let is_path = volume.kind == VolumeKind::Host && !volume.read_only && sources::is_for_nas(spec, &path);
+    volume.nas.as_ref().map(|it| json!(it)).or_else(|| is_path.then(|| json!({"device": path})))
+}
+
 fn lines(spec: &Spec, entry: &ServiceResource<'_>, compose: &Compose) -> String {
     let application = &compose.application.0;
     let mut text = format!("#\tformat\t{FORMAT}\n#\tsecrets\t{}\n", json!(application.secrets));
@@ -69,6 +77,10 @@ fn lines(spec: &Spec, entry: &ServiceResource<'_>, compose: &Compose) -> String 
         let sources = container.networks.iter().filter_map(|(name, it)| Some((name, it.source.as_ref()?.0)));
         let sources = sources.filter(|(_, it)| mappings::moving_addresses(spec, entry).contains(&(*it).into()));
         fields["outgoing"] = sources.map(|(name, it)| (name.clone(), json!(it))).collect();
+        for (target, nas) in container.volumes.iter().filter_map(|(target, it)| Some((target, on_nas(spec, it)?))) {
+            fields["volumes"][target]["kind"] = json!(VolumeKind::Nas);
+            fields["nas"][target] = nas;
+        }
         for (field, value) in fields.as_object().into_iter().flatten() {
             match value {
                 Value::Null => {}

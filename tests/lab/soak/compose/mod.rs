@@ -1,6 +1,7 @@
 //! Runs the shop in `tests/lab/shop` from its Compose file, behind ufw.
 
 mod docker;
+mod folders;
 mod machines;
 mod undo;
 
