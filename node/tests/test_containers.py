@@ -55,6 +55,34 @@ class Updates(unittest.TestCase):
             self.assertRaisesRegex(OSError, "earlier version .* restart shop`", settings.parse, "shop", later)
 
 
+class ShortForm(InFolder):
+    def test_secrets_are_masked_and_no_part_of_the_checksum_of_a_service(self):
+        text = '#\tformat\t1\n#\tsecrets\t[]\nw\timage\t"i"\nw\tstorage\t""\nw\trestart\t"always"\n'
+        text += "w\tstop_grace_period\t1\nw\tports\t[]\nw\tis_job\tfalse\nw\toptions options\t[]\n"
+        secret = settings.SECRETS_FOLLOW + 'w\tenvironment A\t"hunter2"\n'
+        read = settings.parse("shop@w", text + secret)
+        self.assertEqual((read.containers["w"].environment, read.masked("hunter2")), ({"A": "hunter2"}, "***"))
+        checksums = []
+        with mock.patch.object(settings, "FOLDER", self.folder):
+            for name, own in (("shop@w", text), ("shop@w", text + secret), ("shop2", text), ("shop", text)):
+                (self.folder / name).write_text(own)
+                checksums.append(settings.checksum("shop@w"))
+        self.assertEqual([it == checksums[0] for it in checksums], [True, True, True, False])
+
+    def test_options_reach_podman_without_the_defaults_of_docker(self):
+        volume = {"kind": "host", "source": str(self.folder), "read_only": True, "label": "z"}
+        own = definition("w", options={"options": ["--cap-drop=ALL", "--network=host"]}, volumes={"/a": volume})
+        site = launch.Site("shop@w", self.folder, None, None, None)
+        words = list(launch.Launch(site, own, IMAGE, [], [], None).arguments(self.folder))
+        self.assertLessEqual({"--name=bricklayer-w", "--cap-drop=ALL", f"--volume={self.folder}:/a:ro,z"}, {*words})
+        self.assertEqual([it for it in words if it.startswith(("--cap-add", "--sysctl"))], [])
+
+    def test_each_container_of_a_service_keeps_an_address_of_its_own(self):
+        with mock.patch.object(networks, "FOLDER", self.folder), mock.patch.object(firewall, "STATE", self.folder):
+            found = [str(networks.join("bricklayer-shop", it).address) for it in ("db", "web", "db")]
+        self.assertEqual(found, ["10.88.128.254", "10.88.128.253", "10.88.128.254"])
+
+
 class Jobs(InFolder):
     def test_a_job_runs_again_only_after_a_change_of_itself_or_of_a_container_that_waits_for_it(self):
         web = definition("web", depends_on={"job": {"condition": "completed"}})

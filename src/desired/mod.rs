@@ -26,6 +26,7 @@ pub(crate) mod rules;
 pub(crate) mod saved_spec;
 pub(crate) mod sections;
 pub(crate) mod shared_folders;
+pub(crate) mod single_container;
 pub(crate) mod subjects;
 mod target_role;
 pub mod timing;

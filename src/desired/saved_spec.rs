@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Corosync, FailoverDomain, FenceDevice, FenceLevels, Fencing, Mount, MountState, QuorumDevice, Service, Spec,
-    Volume, Watchdog, agent_secrets,
+    Volume, Watchdog, agent_secrets, single_container,
 };
 use crate::model::{ClusterName, DomainName, FenceDeviceName, MountName, NodeName, ServiceName, VolumeName};
 
@@ -84,6 +84,10 @@ impl SavedSpec {
             *device = without_secrets(name, device);
         }
         saved.services = saved.services.into_iter().map(|(name, it)| (name, without_references(it))).collect();
+        // The ports of a container behind the proxy are not those that it lists, so they stay unknown.
+        for (name, service) in saved.services.iter_mut().filter(|(_, it)| it.https.is_empty()) {
+            single_container::expand(name, service);
+        }
         Some(saved)
     }
 

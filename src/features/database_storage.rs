@@ -46,7 +46,7 @@ impl SpecRules for DatabaseStorage {
 fn why_unreplicated(spec: &Spec, entry: &ServiceResource<'_>) -> Option<(String, String)> {
     let (service, program) = (entry.service_name, entry.resource.settings().label());
     let volumes: Vec<&VolumeName> = mounts(spec, entry).into_iter().map(|mount| &mount.volume).collect();
-    if let Resource::Container(container) = entry.resource
+    if let Some(container) = entry.resource.short_form()
         && container.volumes.iter().all(|it| it.split([':', ',']).skip(2).any(|option| option == "ro"))
     {
         let message = format!("container {program} is a database, and loses its data at each start");

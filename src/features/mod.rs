@@ -131,7 +131,6 @@ fn database(resource: &Resource) -> Option<&(dyn DatabaseRole + 'static)> {
         | Resource::Directory(_)
         | Resource::Samba(_)
         | Resource::Nfs(_)
-        | Resource::Container(_)
         | Resource::Compose(_)
         | Resource::Proxy(_)
         | Resource::Systemd(_)
@@ -212,6 +211,7 @@ impl Roles for StateRoles {
             snapshots::choice::stage,
             database_storage::stage,
             tls::default::stage,
+            containers::old_unit::stage,
             containers::mariadb::deployed::stage,
         ],
     };
@@ -252,6 +252,7 @@ impl Roles for PlanRoles {
             &program_files::former_secrets::assess,
             &containers::compose::update::assess,
             &containers::leftovers::assess,
+            &containers::old_unit::await_stop,
             &HealthChecks,
             &Notifications,
         ],

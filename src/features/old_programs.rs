@@ -15,8 +15,7 @@ impl Notices for OldPrograms {
         let notices = running.into_iter().filter_map(|(name, node, seen)| {
             let replaced = &seen.known()?.replaced;
             // The program of a container comes from its image.
-            let own = programs::of_service(cx.spec, name)
-                .filter(|it| !matches!(it.resource, Resource::Container(_) | Resource::Compose(_)));
+            let own = programs::of_service(cx.spec, name).filter(|it| !matches!(it.resource, Resource::Compose(_)));
             let paths: Vec<&String> = own.filter_map(|it| replaced.get(&programs::owner(&it))).flatten().collect();
             let path = paths.iter().min_by_key(|path| path.contains(".so"))?;
             let restart = cx.suggest(Next::Restart(name));

@@ -37,7 +37,7 @@ fn live_copies(spec: &Spec) -> impl Iterator<Item = (&BackupName, String, &'stat
         let (name, hint) = (job.name, job.advice_for_database());
         databases_on(spec, &job.mount.volume).map(move |entry| {
             let program = match entry.resource {
-                Resource::Compose(_) => entry.service_name.as_str(),
+                Resource::Compose(it) if it.short_form.is_none() => entry.service_name.as_str(),
                 other => other.settings().label(),
             };
             let message =

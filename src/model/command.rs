@@ -103,6 +103,9 @@ pub enum Stdin {
         version: String,
         #[serde(skip)]
         text: Concealed<Arc<str>>,
+        /// Further lines. Each has this beginning, and ends with a secret of one line as a string of JSON.
+        #[serde(skip)]
+        secrets: Vec<(String, SecretRef)>,
     },
     /// The SCRAM hash that PostgreSQL stores for a password. The node never receives the password itself.
     Verifier {
@@ -286,9 +289,20 @@ impl Stdin {
             Self::Nothing => Some(""),
             Self::Text(text) => Some(text),
             Self::Package => Some(Self::PACKAGE),
-            Self::Concealed { text, .. } => Some(&text.0),
+            Self::Concealed { text, secrets, .. } if secrets.is_empty() => Some(&text.0),
             _ => None,
         }
+    }
+
+    /// The whole text of [`Self::Concealed`].
+    pub(crate) fn with_secret_lines<E>(
+        text: &str,
+        secrets: &[(String, SecretRef)],
+        read: impl Fn(&SecretRef) -> Result<String, E>,
+    ) -> Result<String, E> {
+        secrets.iter().try_fold(text.to_owned(), |text, (start, secret)| {
+            Ok(format!("{text}{start}{}\n", serde_json::Value::from(read(secret)?)))
+        })
     }
 }
 

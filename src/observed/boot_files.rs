@@ -59,8 +59,7 @@ fn without_runtime(cx: &PlanContext<'_>, node: &NodeName, runtime: Runtime) -> O
     let of_agent = [has_lockstep.then_some((SCRIPT_FILE, "its lockstep daemon would not start"))];
     let of_python = [
         has(|it| matches!(it, Resource::Nfs(_))).then_some((CHECK_FILE, "its NFS server would not start")),
-        has(|it| matches!(it, Resource::Container(_) | Resource::Compose(_)))
-            .then_some((container::PROGRAM, "its containers would not start")),
+        has(|it| matches!(it, Resource::Compose(_))).then_some((container::PROGRAM, "its containers would not start")),
         has(|it| matches!(it, Resource::Samba(_))).then_some((PREPARE_FILE, "its Samba would not start")),
         has(|it| matches!(it, Resource::Proxy(_))).then_some((proxy::PROGRAM, "its proxy would not start")),
     ];

@@ -102,7 +102,7 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
             _,
         )
         | ("sbd", ["restart"])
-        | ("/usr/local/lib/bricklayer/containers", ["update", _])
+        | ("/usr/local/lib/bricklayer/containers", ["update", _] | ["restart", _, _])
         | ("crm_resource", ["--restart", ..])
         | ("crm_attribute", [.., "--update", _]) => Risk::Disruptive,
         ("systemctl", ["disable", "--now", "--", units @ ..] | ["disable", "--now", units @ ..])

@@ -239,6 +239,9 @@ fn with_secret(command: &Command) -> Command {
             command.clone().with_input(format!("-BEGIN PRIVATE KEY- -BEGIN CERTIFICATE- of {secret}"))
         }
         Stdin::Secret(secret) => command.clone().with_input(format!("contents of {secret}")),
+        Stdin::Concealed { text, secrets, .. } if !secrets.is_empty() => {
+            command.clone().with_input(Stdin::with_secret_lines(&text.0, secrets, read).unwrap())
+        }
         Stdin::Verifier { password, salt } => {
             let salt = salt.as_deref().unwrap_or("4096:c2FsdA==");
             command.clone().with_input(format!("SCRAM-SHA-256${salt}$contents of {password}"))

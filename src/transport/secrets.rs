@@ -119,6 +119,9 @@ impl WithSecrets {
         let program =
             |path: &PathBuf| fs::read(path).map_err(|error| SecretError::Unreadable(path.clone(), reason(&error)));
         Ok(Stdin::Text(match stdin {
+            Stdin::Concealed { text, secrets, .. } if !secrets.is_empty() => {
+                Stdin::with_secret_lines(&text.0, secrets, |it| read_line(it, &self.folder))?
+            }
             Stdin::Nothing | Stdin::Text(_) | Stdin::Package | Stdin::Concealed { .. } => return Ok(stdin.clone()),
             Stdin::LargeFile { .. } => return Ok(Stdin::Nothing),
             Stdin::Secret(secret) => read(secret)?,

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import base64
-import hashlib
 import threading
 import time
 from collections.abc import Callable, Collection
+from contextlib import suppress
 from dataclasses import replace
+from pathlib import Path
 
 from .. import snapshots
 from ..commands import RESTART_IS_USELESS, TRY_LATER, one_line, within
@@ -18,7 +18,7 @@ from .jobs import JobRecord
 from .launch import Launch, Site
 from .podman import Image
 from .settings import Definition, Settings
-from .storage import Storage, declared_volumes, uses
+from .storage import Storage, create_paths, declared_volumes, uses
 
 # systemd kills all that is left after 90 s.
 STOP_SECONDS = 80
@@ -39,7 +39,7 @@ def outdated(old: dict[str, Definition], new: dict[str, Definition], others: Col
 
 def with_images(container: Definition, all: dict[str, Definition], images: dict[str, Image]) -> Definition:
     """Adds what only the images say. A tag that is pulled again often has the same id."""
-    volumes = declared_volumes(container, images[container.name])
+    volumes = {} if container.is_short_form else declared_volumes(container, images[container.name])
     for name, read_only in container.volumes_from.items():
         volumes.update(
             {path: {**it, "read_only": read_only} for path, it in declared_volumes(all[name], images[name]).items()}
@@ -71,10 +71,12 @@ class Application:
             firewall.install()
             if not self.containers:
                 self.keep(new)
-            accepted()
+            first = next(iter(wanted.values()))
+            if not first.is_short_form:
+                accepted()
             volumes = [use for name, it in wanted.items() for use in uses(it, images[name]) if use.kind != "nas"]
-            storage = Storage(next(iter(wanted.values())).storage)
-            with_new_folder = storage.create_missing(volumes)
+            storage = Storage(first.storage)
+            with_new_folder = create_paths(volumes) if first.is_short_form else storage.create_missing(volumes)
             networks.check_subnets(wanted.values())
             if self.containers:
                 # If a later step fails, the next plan has these containers again, even after the edit is undone.
@@ -82,11 +84,12 @@ class Application:
             self.stop(changed)
             self.site.nas.release_others(wanted.values())
             self.site.shared.follow({name: (it, images[name]) for name, it in wanted.items()})
-            checksum = base64.b64encode(hashlib.sha256(new.text.encode()).digest()).decode()
-            snapshots.take_before_update(storage.root.parent, checksum)
-            # A program can write its files while it stops.
-            storage.copy(volumes, new.executables)
-            storage.make_folders(volumes, new.folders)
+            if first.storage:
+                snapshots.take_before_update(Path(first.storage).resolve(), settings.checksum(self.site.service))
+            if not first.is_short_form:
+                # A program can write its files while it stops.
+                storage.copy(volumes, new.executables)
+                storage.make_folders(volumes, new.folders)
             attachments = self.addresses.attach(wanted)
             outgoing.install(self.site.service, networks.sources(wanted, attachments))
             everyone = [it for own in attachments.values() for it in own]
@@ -94,14 +97,29 @@ class Application:
                 container.set_neighbours(hosts.entries(attachments[name], everyone))
             for name in sorted(changed & wanted.keys()):
                 neighbours = hosts.entries(attachments[name], everyone)
-                record = JobRecord.of(name, wanted, storage.root)
+                record = JobRecord.of(name, wanted, self.site.folder if first.is_short_form else storage.root)
                 launch = Launch(self.site, wanted[name], images[name], attachments[name], neighbours, record)
                 self.start(launch, is_new=name in with_new_folder)
             self.keep(new)
+            if first.is_short_form:
+                self.await_start(self.containers[first.name])
+                accepted()
+
+    def await_start(self, container: Container) -> None:
+        """The next resource of the service starts after a `container`. If that cannot start, another node may."""
+        within(START_SECONDS, lambda: bool(container.conditions or container.failures))
+        if container.failures and not container.conditions:
+            raise OSError(self.settings.masked(f"{container.definition.name} {container.state[0]}"))
 
     def start(self, launch: Launch, *, is_new: bool) -> None:
+        self.note_change()
         container = self.containers[launch.definition.name] = Container(launch, is_new, self.containers, self.log)
         container.start()
+
+    def note_change(self) -> None:
+        """The supervisor then gives a `check` the time of a start."""
+        with suppress(OSError):
+            (self.site.folder / "started").touch()
 
     def restart(self, name: str) -> None:
         """Restarts one container and its followers with the settings that they have. A job runs again."""
@@ -130,6 +148,7 @@ class Application:
         """A container stops before those that it depends on."""
         left, deadline = {it for it in names if it in self.containers}, time.monotonic() + STOP_SECONDS
         while left:
+            self.note_change()
             free = left - {other for it in left for other in self.containers[it].definition.depends_on} or set(left)
             for name in free:
                 self.containers[name].stop(deadline)

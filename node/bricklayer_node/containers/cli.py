@@ -1,7 +1,8 @@
-"""`run SERVICE` runs an application, and `clean SERVICE` follows it. The next three ask it.
+"""`run APPLICATION` runs an application, and `clean APPLICATION` follows it. The next three ask it.
 
-These are `check SERVICE`, `update SERVICE` and `restart SERVICE CONTAINER`. An application starts `guard-nas`.
-The unit of a single container runs `prepare [NETWORK]` and `forget-flows PORT...`. The supervisor runs `repair`.
+These are `check APPLICATION`, `update APPLICATION` and `restart APPLICATION CONTAINER`. APPLICATION is the name of its
+service, or `SERVICE@CONTAINER` for the resource `container`. The supervisor runs `repair`, and an application
+starts `guard-nas`.
 """
 
 from __future__ import annotations
@@ -41,9 +42,10 @@ def main(command: str, *arguments: str) -> None:
         "update": lambda service: ask("update", service, TRY_LATER),
         "restart": restart,
         "guard-nas": lazily("nas_guard", "guard"),
+        "repair": lazily("firewall", "repair"),
+        # A container of release 0.3.0 needs these two for a failover, until a user allows its restart.
         "prepare": lazily("networks", "prepare"),
         "forget-flows": lazily("firewall", "forget_flows"),
-        "repair": lazily("firewall", "repair"),
     }
     try:
         commands[command](*arguments)

@@ -13,7 +13,8 @@ def run_folder(service: str) -> Path:
     return Path(f"/run/bricklayer-compose-{service}")
 
 
-def earlier_version(service: str) -> str:
+def earlier_version(application: str) -> str:
+    service = application.partition("@")[0]
     return f"an earlier version of bricklayer still runs the application: run `bricklayer service restart {service}`"
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import re
 import select
+import signal
 import subprocess
 import threading
 import time
@@ -92,6 +93,7 @@ class Container(threading.Thread):
         """A server also exits with 0 if somebody stops it."""
         links = (it.definition.depends_on.get(self.definition.name, {}) for it in list(self.all.values()))
         is_server = bool(self.definition.ports) or any(it.get("condition") == "healthy" for it in links)
+        is_server |= self.definition.is_short_form
         return self.definition.is_job or (self.definition.restart != "always" and not is_server)
 
     def finish(self) -> None:
@@ -101,6 +103,9 @@ class Container(threading.Thread):
         self.failures += 1
         self.state = (problem, self.definition.restart == "never" or self.failures >= TOLERATED_FAILURES)
         self.log(f"{self.definition.name} {problem}")
+        if self.definition.is_short_form and self.definition.restart == "never":
+            # Its service has a `recovery` or `maxRestarts`, so Pacemaker decides.
+            os.kill(os.getpid(), signal.SIGTERM)
         return self.definition.restart != "never"
 
     def await_others(self) -> bool:

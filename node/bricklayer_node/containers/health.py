@@ -30,7 +30,9 @@ class Health:
             for key, it in given.items()
             if it
         }
-        kind, *words = values.get("test", ["NONE"])
+        # A `container` has its `check` instead.
+        is_tested = not launch.definition.is_short_form
+        kind, *words = values.get("test", ["NONE"]) if is_tested else ["NONE"]
         shell = ["/bin/sh", "-c", " ".join(words)]
         self.container = launch.name
         self.command = [] if kind == "NONE" else words if kind == "CMD" else shell
@@ -44,7 +46,7 @@ class Health:
         self.start_seconds = start_period + self.retries * self.interval if self.command else LISTEN_SECONDS
         inside = (it.rpartition(":")[2].partition("/") for it in launch.definition.ports)
         ports = {int(numbers.partition("-")[0]) for numbers, _, protocol in inside if protocol == "tcp"}
-        addresses = [str(it.address) for it in launch.attachments if not it.is_internal]
+        addresses = [str(it.address) for it in launch.attachments if is_tested and not it.is_internal]
         self.sockets = [(address, port) for address in addresses[:1] for port in sorted(ports)]
 
     def has_test(self) -> bool:

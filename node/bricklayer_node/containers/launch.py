@@ -43,6 +43,7 @@ def leave_unit_group() -> Path | None:
 class Site(NamedTuple):
     """What all containers of an application share."""
 
+    # `SERVICE@CONTAINER` for the resource `container`.
     service: str
     folder: Path
     group: Path | None
@@ -50,7 +51,7 @@ class Site(NamedTuple):
     nas: NasFolders
 
     def in_podman(self, container: str) -> str:
-        return f"bricklayer-{self.service}_{container}"
+        return f"bricklayer-{container}" if "@" in self.service else f"bricklayer-{self.service}_{container}"
 
 
 class Launch(NamedTuple):
@@ -86,8 +87,8 @@ class Launch(NamedTuple):
     def arguments(self, folder: Path) -> Iterator[Word]:
         definition = self.definition
         yield from ("run", "--detach", "--replace", "--pull=never", f"--name={self.name}", f"--pidfile={folder}/pid")
-        yield from ("--image-volume=ignore", "--no-healthcheck", "--http-proxy=false", "--sdnotify=ignore")
-        yield from (f"--label={LABEL}={self.site.service}", f"--env-file={folder}/variables")
+        yield from ("--image-volume=ignore", "--http-proxy=false", "--sdnotify=ignore")
+        yield f"--label={LABEL}={self.site.service}"
         if "logging" not in definition.options:
             yield from ("--log-driver=journald", f"--log-opt=tag={definition.name}")
         yield from ("--cgroups=split", "--pids-limit=-1") if definition.limits else ["--cgroups=disabled"]
@@ -97,7 +98,9 @@ class Launch(NamedTuple):
         gateway = next((str(it.network.gateway) for it in self.attachments), "127.0.0.1")
         for key, options in definition.options.items():
             yield from (it.replace("host-gateway", gateway) if key == "extra_hosts" else it for it in options)
-        yield from self.capabilities_of_docker()
+        yield f"--env-file={folder}/variables"
+        if not definition.is_short_form:
+            yield from ("--no-healthcheck", *self.capabilities_of_docker())
         yield from apparmor.options_for([it for own in definition.options.values() for it in own])
         if definition.user:
             yield f"--user={definition.user}"
@@ -115,6 +118,10 @@ class Launch(NamedTuple):
         return [f"--cap-add={it}" for it in ("AUDIT_WRITE", "NET_RAW") if is_root and not named & {it, "ALL"}]
 
     def network_options(self) -> Iterator[str]:
+        if self.definition.is_short_form:
+            # Its `options` can name any network, and its ports are published in that one.
+            yield from (*(it.option() for it in self.attachments), *self.definition.ports)
+            return
         mode, _, other = (self.definition.network_mode or "").partition(":")
         if mode:
             yield f"--network=container:{self.site.in_podman(other)}" if other else f"--network={mode}"
@@ -132,7 +139,8 @@ class Launch(NamedTuple):
                 source = self.site.nas.source(self.definition.nas[use.target])
                 yield f"--volume={source}:{use.target}{':ro' if use.read_only else ''}"
             elif use.kind != "host" or os.path.exists(use.source):
-                yield f"--volume={storage.source(use)}:{use.target}{':ro' if use.read_only else ''}"
+                flags = ",".join(filter(None, ("ro" if use.read_only else "", use.label)))
+                yield f"--volume={storage.source(use)}:{use.target}{flags and ':'}{flags}"
             elif use.source in read_json(storage.optional).get("paths", ()):
                 print(f"{use.source} does not exist on this node, so {self.definition.name} starts without it")
             elif use.source not in SYSTEM_PATHS:

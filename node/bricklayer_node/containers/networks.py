@@ -91,6 +91,16 @@ def sources(all: dict[str, Definition], attachments: dict[str, list[Attachment]]
     return {str(own.network.subnet): it.outgoing[name] for it, (name, own) in pairs if name in it.outgoing}
 
 
+def join(name: str, container: str) -> Attachment:
+    """Each `container` of a service has its own program. These share a network, and a list of their addresses in it."""
+    network, file = ensure(name, {}), firewall.STATE / f"{name}.addresses"
+    with locked(firewall.STATE / "lock"):
+        numbers = read_json(file)
+        number = numbers.setdefault(container, len(numbers))
+        replace_file(file, json.dumps(numbers))
+    return Attachment(network, network.subnet[-2 - number], [container], False)
+
+
 class Addresses:
     """A container keeps its address while the application runs, because nginx and others look a name up only once."""
 
@@ -99,6 +109,8 @@ class Addresses:
         self.assigned: dict[tuple[str, str], IPv4Address] = {}
 
     def attach(self, all: dict[str, Definition]) -> dict[str, list[Attachment]]:
+        if any(it.is_short_form for it in all.values()):
+            return {it.name: [join(name, it.name) for name in it.networks] for it in all.values()}
         wishes = {(it.name, name): wish for it in all.values() for name, wish in it.networks.items()}
         networks = {name: wish for (_, name), wish in wishes.items()}
         made = {name: ensure(f"bricklayer-{self.service}_{name}", wish) for name, wish in networks.items()}

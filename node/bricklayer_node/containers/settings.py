@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import base64
+import hashlib
 import json
 from collections.abc import Collection
 from dataclasses import dataclass, field
@@ -14,6 +16,8 @@ FOLDER = Path("/etc/bricklayer/compose")
 FORMAT = 1
 # Shorter values, such as `true`, would make a message unreadable.
 SHORTEST_SECRET = 6
+# The lines behind this one have the `secrets` of a `container`.
+SECRETS_FOLLOW = "#\tsecret_variables\ttrue\n"
 
 
 @dataclass
@@ -45,6 +49,11 @@ class Definition:
     outgoing: dict[str, str] = field(default_factory=dict)
     depends_on: dict[str, dict[str, Any]] = field(default_factory=dict)
     healthcheck: dict[str, Any] = field(default_factory=dict)
+
+    @property
+    def is_short_form(self) -> bool:
+        """Whether it is the resource `container`, whose `options` go to Podman as they are."""
+        return "options" in self.options
 
 
 class Settings(NamedTuple):
@@ -85,4 +94,14 @@ def parse(service: str, text: str) -> Settings:
     if not is_known:
         raise OSError(earlier_version(service))
     containers = {name: Definition(name, **it) for name, it in fields.items()}
-    return Settings(text, containers, common["secrets"], common.get("executable", {}), common.get("folders", {}))
+    variables = [json.loads(it.split("\t", 2)[2]) for it in text.partition(SECRETS_FOLLOW)[2].split("\n")[:-1]]
+    secrets = [*common["secrets"], *variables]
+    return Settings(text, containers, secrets, common.get("executable", {}), common.get("folders", {}))
+
+
+def checksum(application: str) -> str:
+    """A snapshot has the files of all applications of a service, so this covers the settings of all."""
+    service = application.partition("@")[0]
+    files = sorted(it for it in FOLDER.iterdir() if it.name.partition("@")[0] == service)
+    text = b"".join(it.read_bytes().partition(SECRETS_FOLLOW.encode())[0] for it in files)
+    return base64.b64encode(hashlib.sha256(text).digest()).decode()

@@ -38,6 +38,7 @@ class Use(NamedTuple):
     kind: str
     source: str
     read_only: bool
+    label: str = ""
 
 
 def declared_volumes(container: Definition, image: Image) -> dict[str, dict[str, Any]]:
@@ -227,6 +228,16 @@ class Storage:
                 os.chown(draft, *ids)
                 os.rename(draft, name, dst_dir_fd=folder)
             os.fsync(folder)
+
+
+def create_paths(all: list[Use]) -> set[str]:
+    """For volumes that are all paths of the node. Returns the containers that got a new folder."""
+    missing = [it for it in all if not it.read_only and not os.path.lexists(it.source)]
+    # `shared_folders.py` creates those in a share.
+    missing = [it for it in missing if not shares.around(shares.read(), Path(it.source))]
+    for use in missing:
+        os.chown(make_folder(Path(use.source)), *owner([use]))
+    return {it.container.name for it in missing}
 
 
 def open_plain(folder: int, name: str, flags: int) -> int:

@@ -38,9 +38,12 @@ class CheckedResource:
         self.recovered_at = -RESTART_SECONDS
 
     def current_run(self) -> str:
+        """The unit of an application also replaces its containers by itself."""
+        run, unit = "", self.check.unit or ""
         with suppress(OSError):
-            return os.readlink(f"/run/systemd/units/invocation:{self.check.unit}")
-        return ""
+            run = os.readlink(f"/run/systemd/units/invocation:{unit}")
+            run += str(os.stat(f"/run/{unit.removesuffix('.service')}/started").st_mtime_ns)
+        return run
 
     def forget_failure(self) -> None:
         # The child ends by itself.

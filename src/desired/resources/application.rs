@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use crate::model::{FileContents, HostName, SpecPath};
+use crate::model::{FileContents, HostName, SecretRef, SpecPath};
 
 /// Many files mount these paths of the node without `:ro`. A container works without them, and Debian 13 has no
 /// `/etc/timezone`. `launch.py` has the same list.
@@ -66,7 +66,7 @@ pub(crate) struct AppContainer {
     /// With its registry, and a tag or a digest.
     #[serde(skip)]
     pub(crate) image: String,
-    /// In the form of the resource `container`.
+    /// As [`PortMapping`](super::ports::PortMapping) reads them.
     #[serde(skip)]
     pub(crate) ports: Vec<(SpecPath, String)>,
     /// The host names in its labels for Traefik.
@@ -78,6 +78,9 @@ pub(crate) struct AppContainer {
     pub(crate) command: Option<Vec<String>>,
     pub(crate) entrypoint: Option<Vec<String>>,
     pub(crate) environment: BTreeMap<String, String>,
+    /// Further variables, whose values only the transport reads.
+    #[serde(skip)]
+    pub(crate) secret_variables: BTreeMap<String, SecretRef>,
     pub(crate) user: Option<String>,
     /// Options of `podman run`, by the key that they come from.
     pub(crate) options: BTreeMap<&'static str, Vec<String>>,
@@ -101,7 +104,7 @@ pub(crate) struct AppContainer {
     pub(crate) folders: BTreeSet<String>,
     /// Its `secrets` and `configs`, by their path in the container.
     pub(crate) secrets: BTreeMap<String, AppSecret>,
-    /// `host`, `none` or `service:NAME`, in place of `networks`.
+    /// `host`, `none`, `service:NAME`, or the network that the `options` of a `container` name, in place of `networks`.
     pub(crate) network_mode: Option<String>,
     pub(crate) networks: BTreeMap<String, AppNetwork>,
     pub(crate) depends_on: BTreeMap<String, AppDependency>,
@@ -111,6 +114,16 @@ pub(crate) struct AppContainer {
     pub(crate) is_job: bool,
     /// In seconds.
     pub(crate) stop_grace_period: u64,
+}
+
+impl AppContainer {
+    /// Whether Podman can publish its ports. Without any network, a `container` is in the default one.
+    pub(crate) fn is_reachable(&self) -> bool {
+        match self.network_mode.as_deref() {
+            Some(mode) => !["none", "container"].contains(&mode) && !mode.starts_with("service:"),
+            None => self.networks.is_empty() || self.networks.values().any(|it| !it.internal),
+        }
+    }
 }
 
 #[derive(Clone, PartialEq, Eq)]
@@ -129,6 +142,9 @@ pub(crate) struct AppVolume {
     /// For [`VolumeKind::Nas`], it is the device.
     pub(crate) source: String,
     pub(crate) read_only: bool,
+    /// `z` or `Z`, with which Podman gives the files a label for `SELinux`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) label: Option<char>,
     #[serde(skip)]
     pub(crate) nas: Option<NasMount>,
 }

@@ -8,13 +8,17 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::application::Application;
-use super::container::{PACKAGES, PROGRAM, login_secret};
+use super::container::{Container, PROGRAM};
+use super::files::ProgramFiles;
 use super::health_check::HealthCheck;
 use super::resource_type::{
-    FileAccess, FromWord, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts, package_names,
+    FileAccess, FromWord, LocatedSecret, Operations, ResourceType, SpecForm, StorageSections, Timeouts, package_names,
+    secrets_in,
 };
 use super::systemd::{UNIT_MIN_STOP, UNIT_OPERATIONS};
-use crate::model::{Agent, Concealed, InvalidValue, PackageName, ResourceId, SecretRef, ServiceName, SpecPath};
+use crate::model::{
+    Agent, Concealed, InvalidValue, PackageName, ResourceId, SecretForm, SecretRef, ServiceName, SpecPath,
+};
 
 /// An application with a Compose file: `compose: ./compose.yaml`. Its volumes and relative folders are on the storage of
 /// the service. After an edit of the file or of its `.env`, `apply` restarts only the containers that have changed.
@@ -59,13 +63,42 @@ pub struct Compose {
     /// How long operations on the resource may take.
     #[serde(default)]
     pub timeouts: Timeouts,
+    /// The keys of a resource `container`, which has no files.
+    #[serde(skip)]
+    pub(crate) short_form: Option<Box<Container>>,
+    /// Whether that container still runs with the unit of an earlier release.
+    #[serde(skip)]
+    pub(crate) keeps_old_unit: bool,
     /// What the files say. It is empty for a service that the spec omits.
     #[serde(skip)]
     pub(crate) application: Concealed<Arc<Application>>,
 }
 
-pub(crate) fn unit_name(service: &ServiceName) -> String {
-    format!("bricklayer-compose-{service}")
+impl Compose {
+    /// The name of the application on the nodes. No name of a service has an `@`.
+    pub(crate) fn name(&self, service: &ServiceName) -> String {
+        self.short_form.as_ref().map_or_else(|| service.to_string(), |it| format!("{service}@{}", it.name))
+    }
+
+    pub(crate) fn unit_name(&self, service: &ServiceName) -> String {
+        match &self.short_form {
+            Some(container) if self.keeps_old_unit => container.old_unit(),
+            _ => format!("bricklayer-compose-{}", self.name(service)),
+        }
+    }
+}
+
+impl SpecForm<Compose> for Container {
+    fn read(self) -> Compose {
+        Compose {
+            login: self.login.clone(),
+            mariadb_defaults: self.mariadb_defaults,
+            id: self.id.clone(),
+            timeouts: self.timeouts.clone(),
+            short_form: Some(Box::new(self)),
+            ..Compose::default()
+        }
+    }
 }
 
 impl FromWord for Compose {
@@ -77,37 +110,68 @@ impl FromWord for Compose {
 }
 
 impl ResourceType for Compose {
-    fn label(&self) -> &'static str {
-        "compose"
+    fn label(&self) -> &str {
+        self.short_form.as_ref().map_or("compose", |it| it.name.as_str())
+    }
+
+    fn files(&self) -> &ProgramFiles {
+        static NONE: ProgramFiles = ProgramFiles::new();
+        self.short_form.as_ref().map_or(&NONE, |it| &it.files)
     }
 
     fn health_check(&self, service: &ServiceName) -> Option<HealthCheck> {
-        let command = [PROGRAM, "check", service.as_str()].map(str::to_owned).into();
-        Some(HealthCheck { command, ..HealthCheck::default() })
+        let command = vec![PROGRAM.to_owned(), "check".to_owned(), self.name(service)];
+        let own = (!self.keeps_old_unit).then(|| HealthCheck { command, ..HealthCheck::default() });
+        self.short_form.as_ref().and_then(|it| it.check.clone()).or(own)
     }
 
-    /// Nothing shows whether an image has a database, such as `SQLite`, in it.
+    /// No Compose file shows whether an image has a database, such as `SQLite`, in it.
     fn is_database(&self) -> bool {
-        true
+        self.short_form.as_deref().is_none_or(Container::is_database)
     }
 
     fn secrets(&self, path: &SpecPath) -> Vec<LocatedSecret<'_>> {
-        login_secret(self.login.as_ref(), path).into_iter().collect()
+        let variables = self.short_form.iter().flat_map(|it| &it.secrets);
+        let variables = variables.map(|(name, it)| LocatedSecret::password(path.at("secrets").at(name), it));
+        let login = self.login.iter().map(|reference| LocatedSecret {
+            path: path.at("login"),
+            reference,
+            form: SecretForm::Text,
+            is_by_value: false,
+        });
+        variables.chain(login).chain(secrets_in(self.files(), path)).collect()
     }
 
     fn forget_secrets(&mut self) {
-        *self =
-            Self { file: self.file.clone(), id: self.id.clone(), timeouts: self.timeouts.clone(), ..Self::default() };
+        let mut short_form = self.short_form.take();
+        if let Some(it) = &mut short_form {
+            it.login = None;
+            it.environment.clear();
+            it.secrets.clear();
+            it.files.clear();
+        }
+        let (file, id, timeouts) = (self.file.clone(), self.id.clone(), self.timeouts.clone());
+        *self = Self { file, id, timeouts, short_form, ..Self::default() };
     }
 
     fn packages(&self) -> &[PackageName] {
-        static ALL: LazyLock<Vec<PackageName>> =
-            LazyLock::new(|| package_names(&[&PACKAGES[..], &["aardvark-dns", "catatonit"]].concat()));
+        static ALL: LazyLock<Vec<PackageName>> = LazyLock::new(|| {
+            package_names(&[
+                "podman",
+                "ca-certificates",
+                "crun",
+                "iptables",
+                "netavark",
+                "nftables",
+                "aardvark-dns",
+                "catatonit",
+            ])
+        });
         &ALL
     }
 
     fn unit(&self, service: &ServiceName) -> Option<String> {
-        Some(format!("{}.service", unit_name(service)))
+        Some(format!("{}.service", self.unit_name(service)))
     }
 
     fn default_operations(&self) -> Operations {
@@ -123,10 +187,10 @@ impl ResourceType for Compose {
     }
 
     fn agent(&self, _: StorageSections<'_>, service: &ServiceName) -> (Agent, BTreeMap<String, String>) {
-        (Agent::Systemd(unit_name(service)), BTreeMap::new())
+        (Agent::Systemd(self.unit_name(service)), BTreeMap::new())
     }
 
     fn manual_start(&self, _: StorageSections<'_>, service: &ServiceName) -> Option<String> {
-        Some(format!("systemctl start {}", unit_name(service)))
+        Some(format!("systemctl start {}", self.unit_name(service)))
     }
 }

@@ -1,10 +1,6 @@
-//! The resource `container`: a container of Podman.
+//! The resource `container`: the short form of a Compose application with one container.
 
 use std::collections::BTreeMap;
-use std::fmt;
-use std::net::{IpAddr, SocketAddr};
-use std::sync::LazyLock;
-use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -12,18 +8,13 @@ use serde::{Deserialize, Serialize};
 use super::files::ProgramFiles;
 use super::health_check::HealthCheck;
 use super::known_databases::is_well_known;
-use super::resource_type::{
-    FileAccess, LocatedSecret, Operations, ResourceType, StorageSections, Timeouts, package_names, secrets_in,
-};
-use super::systemd::{UNIT_MIN_STOP, UNIT_OPERATIONS};
+use super::resource_type::Timeouts;
 use crate::desired::format::variables;
-use crate::model::{
-    Agent, ContainerName, PackageName, ResourceId, SecretForm, SecretRef, ServiceName, SpecPath, VariableName,
-};
+use crate::model::{ContainerName, ResourceId, SecretRef, VariableName};
 
-/// A container of Podman. `apply` puts the same image on all nodes, so a failover needs no registry. Each start makes a
-/// new container, so only its `volumes` keep data. A change restarts it. The containers of a service reach each other by
-/// their names.
+/// A Compose application with one container, without a Compose file. `apply` puts the same image on all nodes, so a
+/// failover needs no registry. Each start makes a new container, so only its `volumes` keep data. A change restarts it.
+/// The containers of a service reach each other by their names.
 ///
 /// ```yaml
 /// resources:
@@ -63,7 +54,7 @@ pub struct Container {
     /// The command in place of that of the image: `[httpd, -f]`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub command: Vec<String>,
-    /// As in a Compose file: `unless-stopped`. Pacemaker restarts a container that ends, so `no` is not allowed.
+    /// As in a Compose file: `unless-stopped`. A container that ends always restarts, so `no` is not allowed.
     #[serde(default, skip_serializing)]
     pub restart: Option<ContainerRestart>,
     /// Further options of `podman run`: `[--user=901, --stop-timeout=60]`.
@@ -83,9 +74,6 @@ pub struct Container {
     /// tables. The default is `true`.
     #[serde(default, skip_serializing)]
     pub mariadb_defaults: Option<bool>,
-    /// Whether the nodes still have it without that setting.
-    #[serde(skip)]
-    pub(crate) lacks_mariadb_defaults: bool,
     /// The id of the resource in Pacemaker. By default, it follows from the names of the service and of the container:
     /// `service01-site`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -95,7 +83,7 @@ pub struct Container {
     pub timeouts: Timeouts,
 }
 
-/// The values of `restart` that say what Pacemaker does anyway.
+/// The values of `restart` that say what happens anyway.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum ContainerRestart {
@@ -108,58 +96,19 @@ pub enum ContainerRestart {
 }
 
 impl Container {
-    pub(crate) fn unit_name(&self) -> String {
+    /// The unit that release 0.3.0 has given it.
+    pub(crate) fn old_unit(&self) -> String {
         format!("bricklayer-container-{}", self.name)
     }
-}
 
-/// One line of `ports`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct PortMapping {
-    pub(crate) address: Option<IpAddr>,
-    /// The first port on the node, and in the container.
-    pub(crate) outside: u16,
-    pub(crate) inside: u16,
-    /// How many ports follow the first one.
-    pub(crate) further: u16,
-    pub(crate) is_udp: bool,
-}
-
-impl PortMapping {
-    /// Reads `[ADDRESS:]PORT[-PORT]:CONTAINER_PORT[-PORT][/udp]`.
-    pub(crate) fn parse(text: &str) -> Option<Self> {
-        let range = |text: &str| {
-            let (first, last) = text.split_once('-').unwrap_or((text, text));
-            let first = first.parse::<u16>().ok().filter(|port| *port > 0)?;
-            Some((first, last.parse::<u16>().ok()?.checked_sub(first)?))
-        };
-        let (numbers, protocol) = text.split_once('/').unwrap_or((text, "tcp"));
-        let (rest, inside) = numbers.rsplit_once(':')?;
-        let (address, outside) = match rest.rsplit_once(':') {
-            Some((address, ports)) => (Some(format!("{address}:1").parse::<SocketAddr>().ok()?.ip()), ports),
-            None => (None, rest),
-        };
-        let ((outside, further), (inside, as_many)) = (range(outside)?, range(inside)?);
-        let is_valid = further == as_many && ["tcp", "udp"].contains(&protocol);
-        is_valid.then_some(Self { address, outside, inside, further, is_udp: protocol == "udp" })
+    pub(super) fn is_database(&self) -> bool {
+        let name = repository(&self.image).rsplit('/').next().unwrap_or_default();
+        self.database.unwrap_or_else(|| is_well_known(name) || ["mongo", "postgres"].contains(&name))
     }
 }
 
-impl fmt::Display for PortMapping {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let last = |first: u16| if self.further > 0 { format!("-{}", first + self.further) } else { String::new() };
-        match self.address {
-            Some(address) => SocketAddr::new(address, self.outside).fmt(f)?,
-            None => self.outside.fmt(f)?,
-        }
-        let protocol = if self.is_udp { "udp" } else { "tcp" };
-        write!(f, "{}:{}{}/{protocol}", last(self.outside), self.inside, last(self.inside))
-    }
-}
-
-/// Starts and cleans up after containers, and runs Compose applications.
+/// Runs the containers of an application.
 pub(crate) const PROGRAM: &str = "/usr/local/lib/bricklayer/containers";
-pub(super) const PACKAGES: [&str; 6] = ["podman", "ca-certificates", "crun", "iptables", "netavark", "nftables"];
 
 /// An image without its tag and its digest.
 pub(crate) fn repository(image: &str) -> &str {
@@ -172,71 +121,4 @@ pub(crate) fn is_reference(image: &str) -> bool {
     image.starts_with(|c: char| c.is_ascii_alphanumeric())
         && image.chars().all(|c| c.is_ascii_alphanumeric() || "._-:/@".contains(c))
         && !image.contains("//")
-}
-
-pub(super) fn login_secret<'a>(login: Option<&'a SecretRef>, path: &SpecPath) -> Option<LocatedSecret<'a>> {
-    Some(LocatedSecret { path: path.at("login"), reference: login?, form: SecretForm::Text, is_by_value: false })
-}
-
-impl ResourceType for Container {
-    fn label(&self) -> &str {
-        self.name.as_str()
-    }
-
-    fn files(&self) -> &ProgramFiles {
-        &self.files
-    }
-
-    fn health_check(&self, _: &ServiceName) -> Option<HealthCheck> {
-        self.check.clone()
-    }
-
-    fn is_database(&self) -> bool {
-        let name = repository(&self.image).rsplit('/').next().unwrap_or_default();
-        self.database.unwrap_or_else(|| is_well_known(name) || ["mongo", "postgres"].contains(&name))
-    }
-
-    fn secrets(&self, path: &SpecPath) -> Vec<LocatedSecret<'_>> {
-        let variables = self.secrets.iter().map(|(name, it)| LocatedSecret::password(path.at("secrets").at(name), it));
-        variables.chain(login_secret(self.login.as_ref(), path)).chain(secrets_in(&self.files, path)).collect()
-    }
-
-    fn forget_secrets(&mut self) {
-        self.login = None;
-        self.environment.clear();
-        self.secrets.clear();
-        self.files.clear();
-    }
-
-    fn packages(&self) -> &[PackageName] {
-        static ALL: LazyLock<Vec<PackageName>> =
-            LazyLock::new(|| package_names(&[&PACKAGES[..], &["catatonit"]].concat()));
-        // Podman only recommends the program for `--init`.
-        let has_init = self.options.iter().any(|it| it == "--init" || it == "--init=true");
-        &ALL[..ALL.len() - usize::from(!has_init)]
-    }
-
-    fn unit(&self, _: &ServiceName) -> Option<String> {
-        Some(format!("{}.service", self.unit_name()))
-    }
-
-    fn default_operations(&self) -> Operations {
-        UNIT_OPERATIONS
-    }
-
-    fn file_access(&self) -> FileAccess {
-        FileAccess::Possible
-    }
-
-    fn min_stop(&self) -> Option<(Duration, &'static str)> {
-        Some(UNIT_MIN_STOP)
-    }
-
-    fn agent(&self, _: StorageSections<'_>, _: &ServiceName) -> (Agent, BTreeMap<String, String>) {
-        (Agent::Systemd(self.unit_name()), BTreeMap::new())
-    }
-
-    fn manual_start(&self, _: StorageSections<'_>, _: &ServiceName) -> Option<String> {
-        Some(format!("systemctl start {}", self.unit_name()))
-    }
 }

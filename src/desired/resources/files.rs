@@ -41,12 +41,6 @@ pub struct ProgramFile {
     /// For a generated file with secrets, in place of `content`.
     #[serde(skip)]
     pub(crate) concealed: Option<Stdin>,
-    /// The texts that earlier releases have generated from the same keys. Replacing one needs no restart.
-    #[serde(skip)]
-    pub(crate) released_texts: Vec<String>,
-    /// Whether creating it needs no restart. If the program lacks its content, another file changes too.
-    #[serde(skip)]
-    pub(crate) is_loaded_if_new: bool,
 }
 
 /// The files that bricklayer generates. Their paths consist of valid names.

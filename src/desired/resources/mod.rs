@@ -15,6 +15,7 @@ pub(crate) mod nfs;
 pub(crate) mod nfs_client;
 pub(crate) mod ocf;
 pub(crate) mod permissions;
+pub(crate) mod ports;
 pub(crate) mod postgresql;
 pub(crate) mod proxy;
 pub(crate) mod resource_type;
@@ -23,7 +24,7 @@ pub(crate) mod systemd;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::MapAccess;
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::desired::format::short_form::{MapReader, word_or_map};
 use crate::model::{InvalidValue, ResourceId};
@@ -46,21 +47,33 @@ pub use samba::Samba;
 pub use systemd::Systemd;
 
 /// Defines `Resource` and how it is read. For each type: its key in the spec, its variant with its settings, and how
-/// these are written. All settings have an `id` and `timeouts`.
+/// these are written. A type can have a short form with another key. All settings have an `id` and `timeouts`.
 macro_rules! resource_types {
-    ($($key:literal => $variant:ident($settings:ty) read as $written:ty,)+) => {
-        #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+    ($($key:literal => $variant:ident($settings:ty) read as $written:ty $(| $short_key:literal as $short:ty)?,)+) => {
+        #[derive(Clone, Debug, PartialEq, Eq)]
         pub enum Resource {
-            $(#[serde(rename = $key)] $variant($settings),)+
+            $($variant($settings),)+
         }
 
-        const KEYS: &[&str] = &[$($key),+];
+        impl Serialize for Resource {
+            fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                if let Some(written) = self.short_form() {
+                    let written = Container { id: self.id().cloned(), ..written.clone() };
+                    return serializer.serialize_newtype_variant("Resource", 0, self.key(), &written);
+                }
+                match self {
+                    $(Self::$variant(it) => serializer.serialize_newtype_variant("Resource", 0, $key, it),)+
+                }
+            }
+        }
+
+        const KEYS: &[&str] = &[$($($short_key,)? $key),+];
 
         impl Resource {
             /// The key that names the type of the resource in the spec.
             pub(crate) fn key(&self) -> &'static str {
                 match self {
-                    $(Self::$variant(_) => $key,)+
+                    $($(Self::$variant(_) if self.short_form().is_some() => $short_key,)? Self::$variant(_) => $key,)+
                 }
             }
 
@@ -99,13 +112,14 @@ macro_rules! resource_types {
             /// Reads the settings of a resource of type `key`. `None` if there is no such resource type.
             fn read<'de, A: MapAccess<'de>>(key: &str, entries: &mut A) -> Result<Option<Self>, A::Error> {
                 Ok(Some(match key {
+                    $($($short_key => Self::$variant(entries.next_value::<$short>()?.read()),)?)+
                     $($key => Self::$variant(entries.next_value::<$written>()?.read()),)+
                     _ => return Ok(None),
                 }))
             }
 
             fn schemas(generator: &mut SchemaGenerator) -> Vec<(&'static str, Schema)> {
-                vec![$(($key, generator.subschema_for::<$written>())),+]
+                vec![$($(($short_key, generator.subschema_for::<$short>()),)? ($key, generator.subschema_for::<$written>())),+]
             }
         }
     };
@@ -119,12 +133,18 @@ resource_types! {
     "mariadb" => Mariadb(Mariadb) read as Mariadb,
     "samba" => Samba(Samba) read as Samba,
     "nfs" => Nfs(Nfs) read as Nfs,
-    "container" => Container(Container) read as Container,
-    "compose" => Compose(Compose) read as WordOr<Compose>,
+    "compose" => Compose(Compose) read as WordOr<Compose> | "container" as Container,
     "proxy" => Proxy(Proxy) read as Proxy,
     "systemd" => Systemd(Systemd) read as WordOr<Systemd>,
     "lsb" => Lsb(Lsb) read as WordOr<Lsb>,
     "ocf" => Ocf(Ocf) read as Ocf,
+}
+
+impl Resource {
+    /// The keys of an application that is written as `container`.
+    pub(crate) fn short_form(&self) -> Option<&Container> {
+        if let Self::Compose(it) = self { it.short_form.as_deref() } else { None }
+    }
 }
 
 /// The keys of all resource types, for messages: `ip`, `mount` or `ocf`.

@@ -157,7 +157,7 @@ impl<'a> Job<'a> {
     }
 
     pub(super) fn has_compose(&self) -> bool {
-        let is_compose = |it: &Resource| matches!(it, Resource::Compose(_));
+        let is_compose = |it: &Resource| matches!(it, Resource::Compose(it) if it.short_form.is_none());
         self.database.is_none() && self.service.is_some_and(|(_, service)| service.resources.iter().any(is_compose))
     }
 
@@ -165,7 +165,7 @@ impl<'a> Job<'a> {
     pub(super) fn should_stop(&self) -> bool {
         let mounts = || self.spec.mounts.values().filter(|mount| mount.volume == self.mount.volume);
         let writes = |resource: &Resource| {
-            let Resource::Container(container) = resource else { return false };
+            let Some(container) = resource.short_form() else { return false };
             let is_writable = |entry: &&String| !entry.split([':', ',']).skip(2).any(|option| option == "ro");
             let sources = container.volumes.iter().filter(is_writable).filter_map(|it| it.split(':').next());
             let mut places = sources.chain(container.options.iter().flat_map(|it| it.split([':', '=', ','])));

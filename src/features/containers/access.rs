@@ -18,16 +18,17 @@ pub(crate) struct ContainerAccess<'a> {
 pub(super) fn of_resource<'a>(entry: &ServiceResource<'a>) -> Vec<ContainerAccess<'a>> {
     let unit = || format!("--unit={}", entry.unit().unwrap_or_default());
     match entry.resource {
-        Resource::Container(container) => {
-            let (name, at) = (container.name.as_str(), entry.path.at("name"));
-            vec![ContainerAccess { name, in_podman: format!("bricklayer-{name}"), at, matches: vec![unit()] }]
-        }
         Resource::Compose(compose) => {
+            let is_alone = compose.short_form.is_some();
             let containers = compose.application.0.containers.iter().map(|(name, it)| ContainerAccess {
                 name,
-                in_podman: format!("bricklayer-{}_{name}", entry.service_name),
-                at: it.at.clone(),
-                matches: vec![unit(), format!("--identifier={name}")],
+                in_podman: if is_alone {
+                    format!("bricklayer-{name}")
+                } else {
+                    format!("bricklayer-{}_{name}", entry.service_name)
+                },
+                at: if is_alone { it.at.at("name") } else { it.at.clone() },
+                matches: [unit()].into_iter().chain((!is_alone).then(|| format!("--identifier={name}"))).collect(),
             });
             containers.collect()
         }
@@ -61,7 +62,9 @@ pub(crate) fn logs(
     let mut matches: Vec<String> = units.iter().map(|it| format!("--unit={it}")).collect();
     if let Some(container) = container {
         matches.clone_from(&container.matches);
-    } else if programs::of_service(spec, service).all(|it| matches!(it.resource, Resource::Compose(_))) {
+    } else if programs::of_service(spec, service)
+        .all(|it| matches!(it.resource, Resource::Compose(it) if it.short_form.is_none()))
+    {
         // Podman's helpers log a line for each health check.
         let names = containers(spec, service).into_iter().map(|it| it.name).chain(["bricklayer", "systemd"]);
         matches.extend(names.filter(|_| units != ["pacemaker.service"]).map(|it| format!("--identifier={it}")));

@@ -32,10 +32,9 @@ fn query() -> Query<Vec<ClosedChain>> {
 
 /// What the firewall of `node` breaks for a resource, and how to open it.
 fn obstacles(cx: &PlanContext<'_>, entry: &ServiceResource<'_>, node: &NodeName) -> Vec<(String, String)> {
-    let (is_bridged, has_names) = match entry.resource {
-        Resource::Container(it) => (mappings::network(it).is_none(), mappings::private_network(entry).is_some()),
-        _ => (true, true),
-    };
+    let Resource::Compose(compose) = entry.resource else { return Vec::new() };
+    let all = || compose.application.0.containers.values();
+    let (is_bridged, has_names) = (all().any(|it| it.network_mode.is_none()), all().any(|it| !it.networks.is_empty()));
     if !is_bridged || cx.spec.exceptions.contains_key(&Exception::ClosedPort) {
         return Vec::new();
     }

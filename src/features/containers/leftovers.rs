@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::{compose, mappings, unit};
-use crate::desired::{Resource, conditions, subjects};
+use super::{compose, mappings, old_unit};
+use crate::desired::{conditions, subjects};
 use crate::model::{
     Command, Condition, Difference, NodeName, Observed, Output, Place, Program, Query, Script, Sentence, Step,
     SubjectState, Verb, script,
@@ -28,9 +28,8 @@ fn query() -> Query<BTreeSet<String>> {
 fn reader(path: &str) -> Option<String> {
     let below = |folder: &str| path.strip_prefix(folder)?.strip_prefix('/').filter(|it| !it.contains("../"));
     let of_application = below(compose::FOLDER).map(|service| format!("bricklayer-compose-{service}.service"));
-    let of_container = below(unit::FOLDER).and_then(|it| it.split_once('/'));
     let own = below(UNITS.trim_end_matches('/')).filter(|_| super::INSTALLATION.has_unit(path)).map(str::to_owned);
-    of_application.or(of_container.map(|(name, _)| format!("bricklayer-container-{name}.service"))).or(own)
+    of_application.or(old_unit::reader(path)).or(own)
 }
 
 pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
@@ -51,14 +50,9 @@ pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
                 .into_iter()
                 .chain(is_stopping.then(|| stopped.clone()))
                 .collect(),
-            Some((files, entry)) => match entry.resource {
-                _ if entry.service.is_omitted || files.keys().any(|it| it.as_str() == path) => continue,
-                // The old unit would fail without the file.
-                Resource::Container(it) if cx.spec.eligible_nodes(entry.service).contains(&node) => {
-                    vec![conditions::file_written(&unit::path(it), node)]
-                }
-                _ => vec![conditions::pacemaker_configured(cx.spec)],
-            },
+            Some((_, entry)) if entry.service.is_omitted || old_unit::is_kept(entry.resource) => continue,
+            Some((files, _)) if files.keys().any(|it| it.as_str() == path) => continue,
+            Some(_) => vec![conditions::pacemaker_configured(cx.spec)],
         };
         found.add_step(removal(path, node, first));
     }

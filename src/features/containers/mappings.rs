@@ -1,14 +1,12 @@
-//! The ports, the networks and the `volumes` of the containers of a resource.
+//! The ports of the containers of a resource.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::ops::RangeInclusive;
-use std::path::Path;
 
-use crate::desired::resources::Container;
-use crate::desired::resources::container::PortMapping;
+use crate::desired::resources::ports::PortMapping;
 use crate::desired::rules::services::{ServiceResource, all_resources};
 use crate::desired::{Cidr, Resource, Service, Spec};
-use crate::model::{AbsPath, SpecPath};
+use crate::model::SpecPath;
 use crate::tools::node::programs::Socket;
 
 /// `default_subnet` in containers.conf(5). The private networks of services are parts of it.
@@ -44,28 +42,12 @@ impl PublishedPort {
 
 /// The resources `container` and `compose`.
 pub(super) fn with_containers(spec: &Spec) -> impl Iterator<Item = ServiceResource<'_>> {
-    all_resources(spec).filter(|it| matches!(it.resource, Resource::Container(_) | Resource::Compose(_)))
-}
-
-/// The network in `options`, unless it is the default one.
-pub(crate) fn network(container: &Container) -> Option<&str> {
-    let value = |option| ["--network=", "--net="].into_iter().find_map(|it| str::strip_prefix(option, it));
-    let name = container.options.iter().find_map(|it| value(it))?.split(':').next()?;
-    Some(name).filter(|name| !["bridge", "podman", "default", "private"].contains(name))
-}
-
-/// The network in which the containers of a service reach each other by name. A single container needs none.
-pub(super) fn private_network(entry: &ServiceResource<'_>) -> Option<String> {
-    let is_own_choice = |option: &String| ["--net", "--ip=", "--pod"].iter().any(|it| option.starts_with(it));
-    let can_join = |it: &Resource| matches!(it, Resource::Container(it) if !it.options.iter().any(is_own_choice));
-    let is_shared = can_join(entry.resource) && entry.service.resources.iter().filter(|it| can_join(it)).count() > 1;
-    is_shared.then(|| format!("bricklayer-{}", entry.service_name))
+    all_resources(spec).filter(|it| matches!(it.resource, Resource::Compose(_)))
 }
 
 /// Whether a container of the resource can listen on any port of the node.
 pub(crate) fn has_host_network(resource: &Resource) -> bool {
     match resource {
-        Resource::Container(container) => network(container) == Some("host"),
         Resource::Compose(it) => {
             it.application.0.containers.values().any(|it| it.network_mode.as_deref() == Some("host"))
         }
@@ -82,10 +64,6 @@ pub(crate) fn moving_addresses(spec: &Spec, entry: &ServiceResource<'_>) -> Vec<
 /// The lines of `ports` of all containers of a resource.
 pub(super) fn port_lines<'a>(entry: &ServiceResource<'a>) -> Vec<(SpecPath, &'a str)> {
     match entry.resource {
-        Resource::Container(container) => {
-            let lines = container.ports.iter().enumerate();
-            lines.map(|(index, text)| (entry.path.at("ports").at(index), text.as_str())).collect()
-        }
         Resource::Compose(compose) => {
             let lines = compose.application.0.containers.values().flat_map(|it| &it.ports);
             lines.map(|(at, text)| (at.clone(), text.as_str())).collect()
@@ -117,27 +95,4 @@ pub(super) fn ports(entry: &ServiceResource<'_>, text: &str) -> Option<Vec<Publi
         addresses.push(Ipv4Addr::LOCALHOST.into());
     }
     Some(addresses.into_iter().map(|address| PublishedPort { address, mapping }).collect())
-}
-
-pub(super) struct BoundPath {
-    pub(super) outside: AbsPath,
-    pub(super) is_writable: bool,
-}
-
-/// Reads `PATH:CONTAINER_PATH[:ro]`. The options `z` and `Z` are for SELinux.
-pub(super) fn volume(text: &str) -> Option<BoundPath> {
-    let (outside, inside, options) = match text.split(':').collect::<Vec<_>>()[..] {
-        [outside, inside] => (outside, inside, "rw"),
-        [outside, inside, options] => (outside, inside, options),
-        _ => return None,
-    };
-    AbsPath::as_typed(inside).ok().filter(|_| options.split(',').all(|it| ["ro", "rw", "z", "Z"].contains(&it)))?;
-    Some(BoundPath { outside: AbsPath::as_typed(outside).ok()?, is_writable: !options.contains("ro") })
-}
-
-/// Whether the spec says where the container keeps the files in `path`.
-pub(super) fn covers(container: &Container, path: &str) -> bool {
-    let bound = container.volumes.iter().filter_map(|it| it.split(':').nth(1));
-    let in_memory = container.options.iter().filter_map(|it| it.strip_prefix("--tmpfs=")?.split(':').next());
-    bound.chain(in_memory).any(|inside| Path::new(path).starts_with(inside))
 }

@@ -1,4 +1,4 @@
-//! The resources `container` and `compose`: units that run Podman, and the same images on all nodes.
+//! The resource `compose` and its short form `container`: units that run Podman, and the same images on all nodes.
 
 pub(crate) mod access;
 pub(crate) mod compose;
@@ -9,11 +9,11 @@ pub(super) mod mappings;
 pub(super) mod mariadb;
 mod node_paths;
 mod obstacles;
+pub(super) mod old_unit;
 mod rules;
 mod sources;
 mod status;
 mod takeover;
-pub(crate) mod unit;
 
 use std::collections::BTreeSet;
 
@@ -42,7 +42,7 @@ pub(super) const INSTALLATION: Installation = Installation {
     ],
     units: &["bricklayer-container-*", "bricklayer-compose-*"],
     state: &["/usr/local/lib/bricklayer/prepare-container-*", "/etc/containers/networks/bricklayer-*", images::COPIES],
-    secrets: &[unit::FOLDER, compose::FOLDER],
+    secrets: &[old_unit::FOLDER, compose::FOLDER],
     ..Installation::NOTHING
 };
 
@@ -57,8 +57,7 @@ impl SpecRules for Containers {
 impl GeneratedFiles for Containers {
     fn files(&self, spec: &Spec, entry: &ServiceResource<'_>) -> ProgramFiles {
         match entry.resource {
-            Resource::Container(container) => unit::files(entry, container),
-            Resource::Compose(resource) => compose::files(spec, entry, resource),
+            Resource::Compose(resource) if !resource.keeps_old_unit => compose::files(spec, entry, resource),
             _ => ProgramFiles::new(),
         }
     }
@@ -71,11 +70,7 @@ fn further_packages(entry: &ServiceResource<'_>, family: Family) -> impl Iterato
     let nfs = if family == Family::RedHat { "nfs-utils" } else { "nfs-common" };
     let clients = compose::nas_mounts(entry.resource).map(|it| if it.kind == "cifs" { "cifs-utils" } else { nfs });
     let clients: BTreeSet<_> = clients.collect();
-    mappings::private_network(entry)
-        .map(|_| "aardvark-dns")
-        .into_iter()
-        .chain(has_udp.then_some(conntrack))
-        .chain(clients)
+    has_udp.then_some(conntrack).into_iter().chain(clients)
 }
 
 impl Packages for Containers {
@@ -96,6 +91,7 @@ impl Planner for Containers {
         firewall::warn(cx, &mut found.findings);
         obstacles::warn_of_missing_paths(cx, &mut found.findings);
         mariadb::deployed::announce(cx, found);
+        old_unit::announce(cx, found);
     }
 }
 
@@ -103,7 +99,6 @@ impl Planner for Containers {
 pub(super) fn assess_program(cx: &PlanContext<'_>, found: &mut Assessment) {
     obstacles::block_settings(cx, found);
     compose::outline::add_to_first_plan(cx, found);
-    with_containers(cx.spec).for_each(|entry| unit::adjust_steps(cx, &entry, found));
     let units: Vec<String> =
         with_containers(cx.spec).filter_map(|entry| Some(format!("{UNITS}{}", entry.unit()?))).collect();
     for node in

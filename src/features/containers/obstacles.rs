@@ -1,16 +1,15 @@
 //! Keeps new or changed settings with a fault from the nodes. A resource that the nodes already have stays as it is.
 
 use super::compose::{settings, update};
-use super::{Containers, mappings, mariadb, sources, unit};
+use super::{Containers, mappings, mariadb, old_unit, sources};
 use crate::desired::rules::services::ServiceResource;
 use crate::desired::{Resource, conditions};
 use crate::features::neighbours;
-use crate::model::{Blocked, Cause, Findings, NodeName, Observed, Step, Subject, SubjectKind, Verb, Work};
+use crate::model::{Blocked, Cause, Findings, NodeName, Step, Subject, SubjectKind, Verb, Work};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
 use crate::plan::planner::Assessment;
 use crate::plan::roles::ClusterCheck;
-use crate::tools::node;
 
 impl ClusterCheck for Containers {
     fn obstacles(&self, cx: &PlanContext<'_>) -> Vec<Step> {
@@ -25,9 +24,9 @@ impl ClusterCheck for Containers {
 
 /// A request is not checked for obstacles, and can write files too.
 pub(super) fn block_settings(cx: &PlanContext<'_>, found: &mut Assessment) {
-    for entry in mappings::with_containers(cx.spec).filter(|it| matches!(it.resource, Resource::Compose(_))) {
+    for entry in mappings::with_containers(cx.spec) {
         let Some(refusal) = refusals(cx, &entry).into_iter().next() else { continue };
-        let (path, nodes) = (settings::path(entry.service_name), cx.spec.eligible_nodes(entry.service));
+        let (path, nodes) = (settings::path(&entry), cx.spec.eligible_nodes(entry.service));
         let written: Vec<_> = nodes.into_iter().map(|node| conditions::file_written(&path, node)).collect();
         for step in found.steps.iter_mut().filter(|step| step.provides.iter().any(|it| written.contains(it))) {
             step.work = Work::Blocked(refusal.clone());
@@ -60,7 +59,7 @@ fn refusals<'a>(cx: &PlanContext<'a>, entry: &ServiceResource<'a>) -> Vec<Blocke
     errors.0.retain(|it| !cx.spec.errors_if_new.iter().any(|known| known.path == it.path));
     // The preflight refuses all errors of a new resource, and those that an edit of the spec itself causes.
     let is_configured = PacemakerState::observed(cx).known().is_some_and(|it| it.cib.resource(&entry.id()).is_some());
-    if is_configured && matches!(entry.resource, Resource::Compose(_)) {
+    if is_configured && entry.resource.short_form().is_none() {
         let own = &entry.path.0[..entry.path.0.len() - 1];
         errors.0.extend(cx.spec.errors_if_new.iter().filter(|it| it.path.0.starts_with(own)).cloned());
     }
@@ -71,16 +70,12 @@ fn refusals<'a>(cx: &PlanContext<'a>, entry: &ServiceResource<'a>) -> Vec<Blocke
     if all.is_empty() || is_unchanged(cx, entry) { Vec::new() } else { all }
 }
 
-/// Whether a node has all settings of an application, or all `volumes` of a container. The others may then get them too.
+/// Whether a node has all settings of an application. The others may then get them too.
 fn is_unchanged(cx: &PlanContext<'_>, entry: &ServiceResource<'_>) -> bool {
     let has_settings = |node: &NodeName| match entry.resource {
         Resource::Compose(compose) => update::changes_of_file(cx, entry, compose, node)
             .is_some_and(|changed| changed.values().flatten().all(|key| mariadb::is_own_key(key))),
-        Resource::Container(container) => match cx.query(node, &node::text_of(&unit::path(container))) {
-            Observed::Known(text) => text.as_deref().is_some_and(|it| unit::has_volumes(it, container)),
-            _ => false,
-        },
         _ => false,
     };
-    cx.spec.nodes.keys().filter(|node| has_settings(node)).count() > 0
+    old_unit::is_kept(entry.resource) || cx.spec.nodes.keys().filter(|node| has_settings(node)).count() > 0
 }

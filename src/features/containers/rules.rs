@@ -7,8 +7,9 @@ use super::mappings::{self, PublishedPort};
 use super::{access, compose, mariadb, sources};
 use crate::desired::resources::Container;
 use crate::desired::resources::container::is_reference;
+use crate::desired::resources::files::FilePresence;
 use crate::desired::rules::services::ServiceResource;
-use crate::desired::{Resource, Spec};
+use crate::desired::{Resource, Spec, single_container};
 use crate::model::secret_masking::is_secret;
 use crate::model::{Address, Findings, SpecPath};
 use crate::spec::passwords;
@@ -35,19 +36,30 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
         }
         check_ports(&entry, &mut ports, findings);
         mariadb::check(&entry, findings);
-        match entry.resource {
-            Resource::Container(container) => {
-                sources::check(spec, &entry, findings);
-                check_image(container, entry.path.at("image"), findings);
-                check_url(&entry, container, findings);
-                check_network(&entry, container, findings);
-                check_volumes(&entry, container, findings);
-                check_words(container, &entry.path, findings);
-                check_variables(container, &entry.path, findings);
-            }
-            Resource::Compose(resource) => compose::rules::check(spec, &entry, resource, findings),
-            _ => {}
+        if let Some(container) = entry.resource.short_form() {
+            sources::check(spec, &entry, findings);
+            check_image(container, entry.path.at("image"), findings);
+            check_url(&entry, container, findings);
+            check_network(&entry, container, findings);
+            check_volumes(&entry, container, findings);
+            check_words(container, &entry.path, findings);
+            check_variables(container, &entry.path, findings);
+            check_drop_ins(&entry, container, findings);
+        } else if let Resource::Compose(resource) = entry.resource {
+            compose::rules::check(spec, &entry, resource, findings);
         }
+    }
+}
+
+/// systemd would ignore the limits in such a file.
+fn check_drop_ins(entry: &ServiceResource<'_>, container: &Container, findings: &mut Findings) {
+    let old = format!("/{}.service.d/", container.old_unit());
+    for (path, _) in
+        container.files.iter().filter(|(path, it)| path.as_str().contains(&old) && it.state == FilePresence::Present)
+    {
+        let new = path.as_str().replace(&old, &format!("/{}.d/", entry.unit().unwrap_or_default()));
+        let message = "this is a drop-in of a unit that the container had in earlier releases";
+        findings.warn(entry.path.at("files").at(path), "container-option", message, format!("write {new}"));
     }
 }
 
@@ -79,9 +91,11 @@ fn check_ports(entry: &ServiceResource<'_>, taken: &mut BTreeSet<Socket>, findin
             findings.error(at, "container-port", message, "choose another port");
         } else if let Some(port) = ports.iter().find(|it| it.address.is_ipv6()) {
             let message = format!("the default network of Podman cannot publish {}", port.first());
-            let hint = match entry.resource {
-                Resource::Compose(_) => "write an IPv4 address before the ports, or list the IPv6 `ip` after `compose`",
-                _ => "write an IPv4 address before the ports, or replace `ports` with `options: [--network=host]`",
+            let hint = match entry.resource.short_form() {
+                None => "write an IPv4 address before the ports, or list the IPv6 `ip` after `compose`",
+                Some(_) => {
+                    "write an IPv4 address before the ports, or replace `ports` with `options: [--network=host]`"
+                }
             };
             findings.error(at, "container-port", message, hint);
         }
@@ -93,7 +107,7 @@ fn first_taken(ports: &[PublishedPort], taken: &mut BTreeSet<Socket>) -> Option<
 }
 
 fn check_probe(entry: &ServiceResource<'_>, ports: &[PublishedPort], findings: &mut Findings) {
-    let Resource::Container(Container { check: Some(check), .. }) = entry.resource else { return };
+    let Some(Container { check: Some(check), .. }) = entry.resource.short_form() else { return };
     let Some((host, first)) = check.host.as_ref().map(Address::as_str).zip(ports.first()) else { return };
     let host = if host == "localhost" { "127.0.0.1" } else { host };
     let is_open = ports.iter().map(|it| it.address).any(|ip| ip.is_unspecified() || ip.to_string() == host);
@@ -118,10 +132,11 @@ fn check_url(entry: &ServiceResource<'_>, container: &Container, findings: &mut 
 
 fn check_network(entry: &ServiceResource<'_>, container: &Container, findings: &mut Findings) {
     let at = &entry.path;
-    let has_others = entry.service.resources.iter().filter(|it| matches!(it, Resource::Container(_))).count() > 1;
+    let has_others = entry.service.resources.iter().filter_map(Resource::short_form).count() > 1;
     let has_file = |start: &str| container.files.keys().any(|path| path.as_str().starts_with(start));
     let mut warn = |key, message: String, hint| findings.warn(at.at(key), "container-option", message, hint);
-    match mappings::network(container) {
+    let Resource::Compose(compose) = entry.resource else { return };
+    match compose.application.0.containers.values().find_map(|it| it.network_mode.as_deref()) {
         Some(name @ ("host" | "none" | "container")) if !container.ports.is_empty() => {
             let message = format!("Podman publishes no port with `--network={name}`");
             findings.error_if_new(at.at("ports"), "container-option", message, "remove one of them");
@@ -152,9 +167,16 @@ fn check_volumes(entry: &ServiceResource<'_>, container: &Container, findings: &
         let hint = "add its directory to `volumes`";
         findings.error(entry.path.at("database"), "container-volume", "each stop would delete the database", hint);
     }
-    for (index, _) in container.volumes.iter().enumerate().filter(|(_, it)| mappings::volume(it).is_none()) {
-        let hint = "write `/PATH:/CONTAINER_PATH`, and `:ro` to forbid writes";
-        findings.error(entry.path.at("volumes").at(index), "container-volume", "this is not a pair of paths", hint);
+    let mut targets = BTreeSet::new();
+    for (index, text) in container.volumes.iter().enumerate() {
+        let at = entry.path.at("volumes").at(index);
+        let (message, hint) = match single_container::volume(text, at.clone()).map(|(target, _)| targets.insert(target))
+        {
+            None => ("this is not a pair of paths", "write `/PATH:/CONTAINER_PATH`, and `:ro` to forbid writes"),
+            Some(false) => ("another volume has the same path in the container", "remove one of them"),
+            Some(true) => continue,
+        };
+        findings.error(at, "container-volume", message, hint);
     }
 }
 

@@ -5,7 +5,6 @@
 
 use std::path::{Path, PathBuf};
 
-use super::mappings;
 use crate::desired::resources::application::{SYSTEM_PATHS, VolumeKind, normalized, relative_twin};
 use crate::desired::rules::services::{ServiceResource, all_resources};
 use crate::desired::shared_folders::depends;
@@ -26,19 +25,6 @@ pub(super) struct HostPath<'a> {
 
 fn all<'a>(entry: &ServiceResource<'a>) -> Vec<HostPath<'a>> {
     match entry.resource {
-        Resource::Container(container) => {
-            let read = |(index, text): (usize, &'a String)| {
-                let volume = mappings::volume(text)?;
-                Some(HostPath {
-                    container: container.name.as_str(),
-                    at: entry.path.at("volumes").at(index),
-                    path: volume.outside.as_str().into(),
-                    target: text.split(':').nth(1)?,
-                    is_writable: volume.is_writable,
-                })
-            };
-            container.volumes.iter().enumerate().filter_map(read).collect()
-        }
         Resource::Compose(compose) => {
             let containers = compose.application.0.containers.iter();
             let volumes = containers.flat_map(|(name, it)| it.volumes.iter().map(move |volume| (name, volume)));
@@ -134,7 +120,7 @@ pub(super) fn is_for_nas(spec: &Spec, path: &Path) -> bool {
 }
 
 pub(super) fn check(spec: &Spec, entry: &ServiceResource<'_>, findings: &mut Findings) {
-    let is_compose = matches!(entry.resource, Resource::Compose(_));
+    let is_compose = entry.resource.short_form().is_none();
     let code = if is_compose { "compose-storage" } else { "container-volume" };
     for source in all(entry) {
         let is_kept = mounts_around(spec, &source.path).any(|(name, _)| is_usable(spec, entry, name));
@@ -146,14 +132,14 @@ pub(super) fn check(spec: &Spec, entry: &ServiceResource<'_>, findings: &mut Fin
             findings.error_if_new(source.at, code, message, hint);
         }
     }
-    if let Resource::Container(container) = entry.resource {
+    if let Some(container) = entry.resource.short_form() {
         for (index, option) in container.options.iter().enumerate() {
             let Some(name) = option.strip_prefix("--volumes-from=bricklayer-").and_then(|it| it.split(':').next())
             else {
                 continue;
             };
             let is_named =
-                |it: &ServiceResource<'_>| matches!(it.resource, Resource::Container(it) if it.name.as_str() == name);
+                |it: &ServiceResource<'_>| it.resource.short_form().is_some_and(|it| it.name.as_str() == name);
             if let Some(other) = all_resources(spec).find(is_named).filter(|it| it.service_name != entry.service_name) {
                 let message =
                     format!("{name} belongs to service {}, which can move to another node", other.service_name);
@@ -186,9 +172,7 @@ pub(super) fn provided<'a>(spec: &Spec, entry: &ServiceResource<'a>) -> Vec<Host
     let is_program = |it: &Resource| !matches!(it, Resource::Ip(_) | Resource::Mount(_));
     let follows_program =
         entry.service.resources[..entry.index].iter().any(is_program) || !entry.service.after.is_empty();
-    let is_optional = |path: &Path| {
-        matches!(entry.resource, Resource::Compose(_)) && SYSTEM_PATHS.iter().any(|it| path == Path::new(it))
-    };
+    let is_optional = |path: &Path| SYSTEM_PATHS.iter().any(|it| path == Path::new(it));
     let mut all = all(entry);
     all.retain(|HostPath { path, is_writable, .. }| {
         if *is_writable && is_for_nas(spec, path) {

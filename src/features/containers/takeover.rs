@@ -1,14 +1,16 @@
 //! Whether another node has all that Podman needs to start a container.
 
 use super::images::state::{self, ContainerImages};
-use super::{Containers, firewall, sources};
+use super::{Containers, firewall, old_unit, sources};
 use crate::desired::Resource;
 use crate::observed::failover::takeover::{Gaps, Takeover};
 use crate::observed::roles::TakeoverCheck;
 use crate::tools::node;
 
 impl TakeoverCheck for Containers {
-    fn check_takeover(&self, &Takeover { cx, name, from, to, .. }: &Takeover<'_>, gaps: &mut Gaps) {
+    fn check_takeover(&self, takeover: &Takeover<'_>, gaps: &mut Gaps) {
+        let &Takeover { cx, name, from, to, .. } = takeover;
+        old_unit::check_takeover(takeover, gaps);
         let is_lacking = |gaps: &mut Gaps, path: &str| {
             let [here, there] = [from, to].map(|it| cx.query(it, &node::has_path(path)));
             (gaps.need(&here), gaps.need(&there)) == (Some(&true), Some(&false))

@@ -170,7 +170,7 @@ impl ClusterControls<'_> {
             names.push(version.name.to_string());
             text += &version.line_without_secrets(&history::without_secrets(&files));
         }
-        let stdin = Stdin::Concealed { version: names.join(","), text: Concealed(text.into()) };
+        let stdin = Stdin::Concealed { version: names.join(","), text: Concealed(text.into()), secrets: Vec::new() };
         (!names.is_empty()).then(|| self.step(name, stdin, None))
     }
 

@@ -29,7 +29,8 @@ fn taken_port(cx: &PlanContext<'_>, entry: &ServiceResource<'_>, node: &NodeName
     let (needed, seen) = (claims::of_resource(cx.spec, entry), programs::on(cx, node));
     // `validate` compares the ports that the spec has. This run may be about to change them.
     let known = all_resources(cx.spec).filter(|it| it.path == entry.path || sockets::declared(it).is_some());
-    let known: BTreeSet<String> = known.map(|it| programs::owner(&it)).collect();
+    let old_units = all_resources(cx.spec).filter_map(|it| Some(it.resource.short_form()?.old_unit() + ".service"));
+    let known: BTreeSet<String> = known.map(|it| programs::owner(&it)).chain(old_units).collect();
     let is_other = |it: &&Listener| {
         it.owner.as_ref().is_none_or(|it| !known.contains(it)) && it.program.as_deref() != Some("aardvark-dns")
     };

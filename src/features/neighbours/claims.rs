@@ -60,7 +60,7 @@ impl PortClaim {
 }
 
 pub(super) fn has_containers(entry: &ServiceResource<'_>) -> bool {
-    matches!(entry.resource, Resource::Container(_) | Resource::Compose(_))
+    matches!(entry.resource, Resource::Compose(_))
 }
 
 pub(super) fn of_resource(spec: &Spec, entry: &ServiceResource<'_>) -> Vec<PortClaim> {

@@ -9,7 +9,7 @@ use std::net::IpAddr;
 use super::role::{Admission, DatabaseNeighbour};
 use crate::desired::rules::services::{ServiceResource, all_resources};
 use crate::desired::{Cidr, Resource, Service, Spec};
-use crate::features::containers::mappings::{self, PODMAN};
+use crate::features::containers::mappings::PODMAN;
 use crate::model::{Findings, SecretRef, ServiceName, SpecPath};
 use crate::observed::failover::takeover::{Gaps, Takeover};
 
@@ -23,29 +23,21 @@ struct ClientSettings<'a> {
 impl<'a> ClientSettings<'a> {
     /// `None` unless the resource has a container in a network of Podman.
     fn of(resource: &'a Resource) -> Option<Self> {
-        match resource {
-            Resource::Container(it) if mappings::network(it).is_none() => {
-                let files = it.files.values().filter_map(|it| it.content.as_ref());
-                Some(Self {
-                    environment: it.environment.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect(),
-                    texts: it.command.iter().chain(&it.options).chain(files).map(String::as_str).collect(),
-                    secrets: it.secrets.values().chain(it.files.values().filter_map(|it| it.secret.as_ref())).collect(),
-                })
-            }
-            Resource::Compose(it) => {
-                let all = || it.application.0.containers.values().filter(|it| !it.networks.is_empty());
-                let files = all().flat_map(|it| it.files.values()).filter_map(|it| str::from_utf8(it).ok());
-                Some(Self {
-                    environment: all()
-                        .flat_map(|it| &it.environment)
-                        .map(|(name, value)| (&**name, &**value))
-                        .collect(),
-                    texts: all().flat_map(|it| it.command.iter().flatten()).map(String::as_str).chain(files).collect(),
-                    secrets: Vec::new(),
-                })
-            }
-            _ => None,
-        }
+        let Resource::Compose(compose) = resource else { return None };
+        let all = || compose.application.0.containers.values().filter(|it| it.network_mode.is_none());
+        let listed = || resource.settings().files().values();
+        let words = all().flat_map(|it| it.command.iter().chain(it.options.get("options")).flatten());
+        let files = all().flat_map(|it| it.files.values()).filter_map(|it| str::from_utf8(it).ok());
+        let secrets = all().flat_map(|it| it.secret_variables.values());
+        all().next().map(|_| Self {
+            environment: all().flat_map(|it| &it.environment).map(|(name, value)| (&**name, &**value)).collect(),
+            texts: words
+                .chain(listed().filter_map(|it| it.content.as_ref()))
+                .map(String::as_str)
+                .chain(files)
+                .collect(),
+            secrets: secrets.chain(listed().filter_map(|it| it.secret.as_ref())).collect(),
+        })
     }
 }
 
@@ -83,12 +75,11 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
 
 /// A container has a loopback address of its own.
 fn check_loopback(entry: &ServiceResource<'_>, findings: &mut Findings) {
-    let Resource::Container(container) = entry.resource else { return };
+    let Resource::Compose(compose) = entry.resource else { return };
     let has_database = entry.service.resources.iter().any(|it| it.as_database::<dyn DatabaseNeighbour>().is_some());
-    for (key, value) in container.environment.iter().filter(|_| has_database && mappings::network(container).is_none())
-    {
-        let is_for_database =
-            ["DB", "DATABASE", "SQL", "POSTGRES", "PGHOST"].iter().any(|it| key.as_str().contains(it));
+    let containers = compose.application.0.containers.values().filter(|it| has_database && it.network_mode.is_none());
+    for (container, (key, value)) in containers.flat_map(|own| own.environment.iter().map(move |it| (own, it))) {
+        let is_for_database = ["DB", "DATABASE", "SQL", "POSTGRES", "PGHOST"].iter().any(|it| key.contains(it));
         let is_named = |host: &&str| value.split(['@', '/', ':', '=', ';']).any(|word| word == *host);
         if let Some(host) = ["localhost", "127.0.0.1"].into_iter().find(is_named).filter(|_| is_for_database) {
             let hint = match entry.service.addresses().next() {
@@ -96,7 +87,7 @@ fn check_loopback(entry: &ServiceResource<'_>, findings: &mut Findings) {
                 None => "give the service an `ip`, and write that instead".to_owned(),
             };
             let message = format!("in a container, {host} is the container itself, and not the database");
-            findings.warn(entry.path.at("environment").at(key), "container-login", message, hint);
+            findings.warn(container.at.at("environment").at(key), "container-login", message, hint);
         }
     }
 }

@@ -86,7 +86,7 @@ fn report_conflict(own: &PortUse<'_>, other: &PortUse<'_>, findings: &mut Findin
         let taken = rival.claim.socket.single_address().filter(|_| it.claim.socket.single_address().is_none())?;
         let address = it.entry.earlier_addresses().find(|address| *address != taken)?;
         match it.entry.resource {
-            Resource::Container(_) | Resource::Compose(_) => Some(format!("publish it only on {address}")),
+            Resource::Compose(_) => Some(format!("publish it only on {address}")),
             other => match other.as_database::<dyn DatabaseNeighbour>() {
                 Some(database) => Some(database.how_to_listen_on(address)),
                 None => Some(WebServer::of(it.entry)?.hint((address, it.claim.socket.port).into())),
@@ -112,10 +112,8 @@ fn check_address(spec: &Spec, PortUse { entry, claim }: &PortUse<'_>, findings: 
         return;
     };
     let mut leaders = std::iter::successors(Some(entry.service), |it| spec.services.get(it.with.as_ref()?));
-    if !matches!(
-        entry.resource,
-        Resource::Container(_) | Resource::Compose(_) | Resource::Mariadb(_) | Resource::Systemd(_)
-    ) || entry.earlier_addresses().any(|it| it == address)
+    if !matches!(entry.resource, Resource::Compose(_) | Resource::Mariadb(_) | Resource::Systemd(_))
+        || entry.earlier_addresses().any(|it| it == address)
         || leaders
             .by_ref()
             .take(spec.services.len())
@@ -147,7 +145,7 @@ fn check_use(spec: &Spec, entry: &ServiceResource<'_>, findings: &mut Findings) 
     let beside = spec.present_services().filter(|(other, it)| *other == name || it.with.as_ref() == Some(name));
     let users: Vec<_> = beside.flat_map(|(name, service)| ServiceResource::all(name, service)).collect();
     let hint = users.iter().rev().find_map(|it| match it.resource {
-        Resource::Container(_) | Resource::Compose(_) if address.is_ipv4() => {
+        Resource::Compose(_) if address.is_ipv4() => {
             Some("publish a port without an address, as in `ports: [\"80:80\"]`")
         }
         other => other.as_database::<dyn DatabaseNeighbour>().map(DatabaseNeighbour::how_to_listen_everywhere),

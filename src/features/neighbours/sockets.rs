@@ -25,7 +25,7 @@ pub(crate) fn declared(entry: &ServiceResource<'_>) -> Option<Vec<(Socket, SpecP
         // Its file cannot be read.
         Resource::Compose(it) if it.application.0.containers.is_empty() => None,
         resource if mappings::has_host_network(resource) => None,
-        Resource::Container(_) | Resource::Compose(_) => {
+        Resource::Compose(_) => {
             let ports = mappings::all_ports(entry).into_iter();
             Some(ports.flat_map(|(port, at)| port.sockets().map(move |it| (it, at.clone()))).collect())
         }

@@ -31,15 +31,6 @@ impl FileOnNode {
     pub(super) fn matches(&self, file: &ProgramFile) -> bool {
         *self == if file.state == FilePresence::Absent { Self::Absent } else { Self::Same }
     }
-
-    /// What a running program needs once `file` has replaced this one.
-    pub(super) fn action(&self, file: &ProgramFile) -> OnChange {
-        match self {
-            Self::Differs(Some(text)) if file.released_texts.contains(text) => OnChange::Nothing,
-            Self::Absent if file.is_loaded_if_new => OnChange::Nothing,
-            _ => file.on_change,
-        }
-    }
 }
 
 fn permissions(file: &ProgramFile) -> [String; 2] {

@@ -101,7 +101,7 @@ fn change(
         FilePresence::Absent => (Verb::Remove, Difference::ended(path.as_str(), "present")),
     };
     let verb = if files.has_failed_to_start() { CORRECT } else { verb };
-    let (subject, command) = (subjects::file(path.as_str(), node), files.reader.change(path, file, there.action(file)));
+    let (subject, command) = (subjects::file(path.as_str(), node), files.reader.change(path, file, file.on_change));
     let step = Step::run(&subject, verb, summary((path, node), file), Place::On(node.clone()), command).because(why);
     if let FileOnNode::Differs(text) = there { step.replacing(text.clone()) } else { step }
 }

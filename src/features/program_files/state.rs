@@ -43,9 +43,7 @@ impl<'a> ResourceFiles<'a> {
     /// The files that differ, each with what the program needs after its change.
     pub(super) fn outdated_on(&self, node: &NodeName) -> impl Iterator<Item = (&AbsPath, OnChange)> {
         let all = self.on(node).into_iter();
-        all.filter_map(|(path, file, seen)| {
-            seen.known().filter(|it| !it.matches(file)).map(|it| (path, it.action(file)))
-        })
+        all.filter_map(|(path, file, seen)| seen.known().filter(|it| !it.matches(file)).map(|_| (path, file.on_change)))
     }
 
     /// The conditions that all nodes that answer have the files.

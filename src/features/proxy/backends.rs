@@ -1,14 +1,14 @@
 //! Puts each service with `https` behind the proxy: on its node, and with ports that only the proxy can reach.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
 use sha2::{Digest, Sha256};
 
 use super::proxies;
-use crate::desired::resources::application::{AppContainer, Application};
-use crate::desired::resources::container::PortMapping;
+use crate::desired::resources::application::AppContainer;
+use crate::desired::resources::ports::PortMapping;
 use crate::desired::resources::proxy::{Backend, PORTS};
 use crate::desired::{Resource, Service, ServiceState, Spec};
 use crate::model::{Findings, ServiceName, SpecPath};
@@ -44,20 +44,20 @@ pub(in crate::features) fn connect(spec: &mut Spec, findings: &mut Findings) {
 fn connect_service(name: &ServiceName, service: &mut Service, shared: Option<IpAddr>, findings: &mut Findings) {
     let is_program = |it: &Resource| matches!(it, Resource::Systemd(_) | Resource::Lsb(_) | Resource::Ocf(_));
     let has_program = service.resources.iter().any(is_program);
-    let mut none = Application::default();
-    let application = service.resources.iter_mut().find_map(|resource| match resource {
+    let applications = service.resources.iter_mut().filter_map(|resource| match resource {
         Resource::Compose(it) => Arc::get_mut(&mut it.application.0),
         _ => None,
     });
+    let applications: Vec<_> = applications.collect();
     // A Compose file that cannot be read has its own error.
-    if application.as_ref().is_some_and(|it| it.containers.is_empty()) {
+    if applications.iter().any(|it| it.containers.is_empty()) {
         return;
     }
-    let application = application.unwrap_or(&mut none);
+    let all = applications.iter().flat_map(|it| &it.containers).map(|(name, it)| (name.clone(), it)).collect();
     let mut published = Vec::new();
     for (host, backend) in &mut service.https {
         let at = SpecPath::of(["services"]).at(name).at("https").at(host);
-        match resolve(backend, application, has_program) {
+        match resolve(backend, &all, has_program) {
             Ok(resolved) => {
                 *backend = resolved;
                 published.push((at, backend.clone()));
@@ -65,7 +65,7 @@ fn connect_service(name: &ServiceName, service: &mut Service, shared: Option<IpA
             Err((message, hint)) => findings.error(at, "https-port", message, hint),
         }
     }
-    for (own, container) in &mut application.containers {
+    for (own, container) in applications.into_iter().flat_map(|it| &mut it.containers) {
         let backends = published.iter().filter(|(_, it)| it.container.as_ref() == Some(own));
         publish(container, backends.map(|(at, it)| (at, socket(name, it))).collect(), shared);
     }
@@ -76,8 +76,8 @@ fn mappings(container: &AppContainer) -> impl Iterator<Item = PortMapping> {
 }
 
 /// Finds the container and its own port. The spec can also have the port that the Compose file publishes.
-fn resolve(written: &Backend, application: &Application, has_program: bool) -> Result<Backend, Mistake> {
-    let (all, port) = (&application.containers, written.port);
+fn resolve(written: &Backend, all: &BTreeMap<String, &AppContainer>, has_program: bool) -> Result<Backend, Mistake> {
+    let port = written.port;
     let backend = |name: Option<&str>, port| Backend { container: name.map(str::to_owned), port, ..*written };
     let choices = |found: &BTreeSet<(&str, u16)>| {
         let all: Vec<String> = found.iter().map(|(name, port)| format!("`{}`", backend(Some(name), *port))).collect();
@@ -118,7 +118,7 @@ fn resolve(written: &Backend, application: &Application, has_program: bool) -> R
     let (name, container) = owner.map_or((name, &all[name]), |(name, it)| (name.as_str(), it));
     if container.network_mode.as_deref() == Some("host") {
         Ok(backend(None, port))
-    } else if container.networks.values().all(|it| it.internal) {
+    } else if !container.is_reachable() {
         let hint = "add it to a network without `internal`, such as `default`";
         Err((format!("the proxy cannot reach container {name}"), hint.to_owned()))
     } else {

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use super::{proxies, rules};
 use crate::desired::resources::application::{AppContainer, LabelledRoute};
-use crate::desired::resources::container::{PortMapping, repository};
+use crate::desired::resources::container::repository;
+use crate::desired::resources::ports::PortMapping;
 use crate::desired::resources::proxy::Backend;
 use crate::desired::rules::services::all_resources;
 use crate::desired::{Resource, Spec};

@@ -48,6 +48,18 @@ fn published(compose: &str, backend: &str) -> Vec<String> {
 }
 
 #[test]
+fn each_container_of_a_service_can_have_a_name() {
+    let container = |name| format!("container: {{name: {name}, image: docker.io/a/b:1}}");
+    for (resources, names) in
+        [(container("a"), "a.lan: 80"), (container("a") + ", " + &container("b"), "a.lan: 'a:80', b.lan: 'b:80'")]
+    {
+        let service = format!("  app: {{https: {{{names}}}, resources: [{resources}]}}\n");
+        let text = validate(&format!("{}\nservices:\n{PROXY}{service}", templates::simulated_nodes("test")));
+        assert!(!text.contains("error["), "{text}");
+    }
+}
+
+#[test]
 fn the_port_behind_a_name_moves_to_loopback_and_the_others_to_the_address_of_the_proxy() {
     for backend in ["8080", "80", "web:80", "web:8080", "http://web:80"] {
         assert_eq!(published(ONE_PORT, backend), ["web LOOP:80:80/tcp"], "{backend}");

@@ -30,7 +30,7 @@ fn addresses(service: &Service) -> impl Iterator<Item = &Ip> {
 
 /// The ports of containers are forwarded, and so pass other rules.
 fn ports(spec: &Spec, service: &ServiceName, address: IpAddr) -> Vec<u16> {
-    let is_forwarded = |it: &Resource| matches!(it, Resource::Container(_) | Resource::Compose(_));
+    let is_forwarded = |it: &Resource| matches!(it, Resource::Compose(_));
     let entries = programs::of_service(spec, service).filter(|it| !is_forwarded(it.resource));
     let of_entry = |entry| match sockets::declared(&entry) {
         Some(all) => all.into_iter().filter(|(it, _)| !it.is_udp && it.is_on(address)).map(|it| it.0.port).collect(),

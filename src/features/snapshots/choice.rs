@@ -25,7 +25,7 @@ fn preferred(spec: &Spec, name: &MountName, mount: &Mount) -> ImageFilesystem {
     let Some(image) = mount.image else { return Xfs };
     let owner = spec.services.values().find(|it| it.mounts(&spec.mounts).any(|(listed, _)| listed == name));
     let has = |is_meant: fn(&Resource) -> bool| owner.is_some_and(|it| it.resources.iter().any(is_meant));
-    let gains = has(|it| matches!(it, Resource::Samba(_) | Resource::Container(_) | Resource::Compose(_)));
+    let gains = has(|it| matches!(it, Resource::Samba(_) | Resource::Compose(_)));
     let loses = has(|it| it.as_database::<dyn DatabaseFiles>().is_some()) || is_exported(spec, mount);
     image.chosen_filesystem().unwrap_or(if gains && !loses { Btrfs } else { Xfs })
 }

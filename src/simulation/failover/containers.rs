@@ -4,8 +4,8 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 
 use super::cluster::{Cluster, SMALL, assert_shows, replaced, validate};
-use crate::features::containers::unit::as_released;
-use crate::model::{Health, Work};
+use crate::model::{Health, NodeFailure, Request, Verdict, Work};
+use crate::simulation::node;
 use crate::spec::templates;
 
 const TWO: &str = "      - container: {name: cache, image: docker.io/library/redis:7, database: false}
@@ -17,36 +17,67 @@ const TWO: &str = "      - container: {name: cache, image: docker.io/library/red
           volumes: ['/mnt:/site:ro,z']
           ports: ['80:80', '5000-5002:6000-6002/udp']
 ";
-const UNIT: &str = "/etc/systemd/system/bricklayer-container-web_app.service";
-const VARIABLES: &str = "/etc/bricklayer/containers/web_app/+variables";
+const UNIT: &str = "/etc/systemd/system/bricklayer-compose-db@web_app.service";
+const VARIABLES: &str = "/etc/bricklayer/compose/db@web_app";
 const SETTINGS: &str = "/etc/bricklayer/compose/db";
 
 #[test]
-fn containers_get_names_and_a_firewall_without_a_restart() {
-    let cluster = Cluster::deployed(&format!("{SMALL}{TWO}"));
-    let unit = cluster.file("node01", UNIT).unwrap();
-    let later = [
-        "containers prepare bricklayer-db",
-        "--network=bricklayer-db:alias=web_app",
-        "forget-flows 192.168.7.99:5000-5002:",
+fn each_container_is_an_application_that_updates_and_restarts_alone() {
+    let text = format!("{SMALL}{TWO}");
+    assert_shows(&Cluster::blank(&text).plan_text(), &["web_app.image", "docker.io/example/web:1"]);
+    let mut cluster = Cluster::deployed(&text);
+    let settings = cluster.file("node01", VARIABLES).unwrap();
+    assert_shows(
+        &settings,
+        &["networks bricklayer-db", "--publish=192.168.7.99:5000-5002:6000-6002/udp", "\"label\":\"z\""],
+    );
+    cluster.edit("web:1", "web:2");
+    let plan = cluster.plan_text();
+    assert!(plan.contains("web_app: image") && !plan.contains("cache"), "{plan}");
+    cluster.converge();
+    assert_eq!(cluster.request(Request::RestartContainer(node("db"), "cache".into())).verdict, Verdict::UpToDate);
+    cluster.edit("web:2", "web:3\n          files: {/etc/web.conf: {content: a}}");
+    let plan = cluster.plan_text();
+    assert!(plan.contains("restart db-web_app") && !plan.contains("update the containers"), "{plan}");
+    cluster.converge();
+}
+
+#[test]
+fn a_container_with_the_unit_of_an_earlier_release_runs_on_until_its_restart_is_allowed() {
+    let old = [
+        "/etc/systemd/system/bricklayer-container-site.service",
+        "/etc/bricklayer/containers/site/PASSWORD",
+        "/usr/local/lib/bricklayer/prepare-container-site",
     ];
-    assert_shows(&unit, &later);
-    assert_shows(&unit, &["--publish=192.168.7.99:5000-5002:6000-6002/udp"]);
-    let with_values = replaced(&unit, &format!("--env-file={VARIABLES}"), "--env=CACHE_HOST=cache");
-    let released = as_released(&with_values);
-    assert!(later.iter().all(|it| !released.contains(it)), "{released}");
-    for text in [&released, &with_values] {
-        cluster.change_nodes(|node| {
-            node.put(UNIT, text, "644");
-            node.files.remove(VARIABLES);
+    let cluster = Cluster::deployed(&format!(
+        "{SMALL}      - container: {{name: site, image: docker.io/a/b:1, secrets: {{PASSWORD: {{file: ./pw}}}}}}\n"
+    ));
+    for name in ["node01", "node02"] {
+        cluster.change_node(name, |node| {
+            let unit = node.files.remove(&UNIT.replace("web_app", "site")).unwrap().text;
+            node.files.remove(&format!("{SETTINGS}@site"));
+            old.iter().for_each(|path| node.put(path, &unit, "644"));
         });
-        let plan = cluster.plan_text();
-        assert!(plan.contains(UNIT) && !plan.contains("restart"), "{plan}");
-        assert!(!format!("{:?}", cluster.plan()).contains("CACHE_HOST"));
-        cluster.converge();
+        cluster.run(name, "systemctl daemon-reload");
     }
-    cluster.change_nodes(|node| node.put(UNIT, &released.replace("=cache", "=other"), "644"));
-    assert_shows(&cluster.plan_text(), &["restart db-web_app"]);
+    cluster.replace_in_cib("bricklayer-compose-db@site", "bricklayer-container-site");
+    cluster.pass(60);
+    let started = |cluster: &Cluster| cluster.change_node("node01", |it| it.resources["db-site"].since_ms);
+    let before = started(&cluster);
+    assert_eq!(cluster.apply_safe_steps().verdict, Verdict::Blocked);
+    let plan = cluster.plan();
+    assert!(plan.steps.len() == 1 && plan.steps[0].is_new_default, "{}", cluster.plan_text());
+    assert_eq!((started(&cluster), cluster.status().health), (before, Health::Healthy), "{}", cluster.status_text());
+    assert!(cluster.clone().node_after(NodeFailure::Crash).is_some());
+
+    let damaged = cluster.clone();
+    damaged.change_node("node02", |node| node.files.remove(old[0]));
+    assert_shows(&damaged.status_text(), &["node02 lacks bricklayer-container-site.service"]);
+
+    cluster.converge();
+    assert!(started(&cluster) > before && cluster.plan().steps.is_empty(), "{}", cluster.plan_text());
+    assert!(old.iter().all(|path| ["node01", "node02"].iter().all(|it| cluster.file(it, path).is_none())));
+    assert_shows(&cluster.file("node02", &format!("{SETTINGS}@site")).unwrap(), &["site environment PASSWORD"]);
 }
 
 #[test]
@@ -81,9 +112,9 @@ fn only_root_can_read_the_environment_and_a_change_of_it_restarts_the_container(
         let with_values = node.files.iter().filter(|(_, it)| it.text.contains("hunter"));
         assert!(with_values.map(|(_, it)| &it.mode).all(|it| it == "600"));
     });
-    assert_eq!(cluster.file("node02", &VARIABLES.replace("variables", "texts")).unwrap(), "KEY=\"hunter\n\\$\\\"\"\n");
+    assert_shows(&cluster.file("node02", VARIABLES).unwrap(), &["environment KEY \"hunter\\n$\\\"\""]);
     cluster.edit("hunter2", "hunter3");
-    assert_shows(&cluster.plan_text(), &["restart db-web_app"]);
+    assert_shows(&cluster.plan_text(), &["web_app: environment DB_PASSWORD"]);
 }
 
 #[test]
@@ -94,14 +125,13 @@ fn the_settings_of_a_container_leave_the_nodes_with_it_but_not_when_its_service_
         (head.to_owned(), true),
         (format!("{head}services: {{db: {{state: absent}}}}"), false),
         (SMALL.to_owned(), false),
-        (format!("{SMALL}{}", replaced(TWO, "[CACHE_HOST=cache]", "{}")), false),
     ] {
         let mut cluster = deployed.clone();
         cluster.set_spec(&text);
         assert_eq!(cluster.plan_text().contains(VARIABLES), !is_left, "{text}");
         cluster.converge();
         assert_eq!(["node01", "node02"].map(|it| cluster.file(it, VARIABLES).is_some()), [is_left; 2], "{text}");
-        assert_eq!(cluster.file("node01", UNIT).is_some(), is_left || text.contains("web_app"), "{text}");
+        assert_eq!(cluster.file("node01", UNIT).is_some(), is_left, "{text}");
     }
 }
 
@@ -204,10 +234,10 @@ fn mariadb_in_a_container_gets_its_setting_or_is_refused() {
     let mut cluster = Cluster::deployed(&with(&format!("{official}, mariadbDefaults: false")));
     cluster.set_spec(&with(official));
     let plan = cluster.plan_text();
-    assert!(plan.contains("it is a new default") && !plan.contains("restart db-maria"), "{plan}");
+    assert!(plan.contains("it is a new default") && !plan.contains("update the containers"), "{plan}");
     cluster.converge();
-    let unit = cluster.file("node02", &UNIT.replace("web_app", "maria")).unwrap();
-    assert_shows(&unit, &["+mariadb:/etc/bricklayer-mariadb/my.cnf:ro"]);
+    let settings = cluster.file("node02", &format!("{SETTINGS}@maria")).unwrap();
+    assert_shows(&settings, &["secrets /etc/bricklayer-mariadb/my.cnf"]);
     assert_eq!(cluster.plan().steps, []);
     for keys in ["image: example.org/my/mariadb:11", &format!("{official}, command: [--defaults-file=/a]")] {
         assert_shows(&validate(&with(keys)), &["error[container-mariadb]", "--loose-innodb-log-file-buffering=ON"]);

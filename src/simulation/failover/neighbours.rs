@@ -205,7 +205,7 @@ fn a_service_cannot_fail_over_to_a_node_on_which_its_port_is_taken() {
 fn services_cannot_fail_over_to_a_node_that_is_too_small_for_all() {
     let cluster = Cluster::deployed(&format!("{SMALL}{APACHE}{}", SITE.replace("80:80", "81:80")));
     let use_gib = |gib: u64| {
-        for unit in ["apache2.service", "bricklayer-container-site.service"] {
+        for unit in ["apache2.service", "bricklayer-compose-web@site.service"] {
             cluster.change_nodes(|it| it.host.programs.entry(unit.into()).or_default().memory = gib << 30);
         }
     };

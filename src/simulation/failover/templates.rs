@@ -46,7 +46,10 @@ fn a_node_without_the_image_takes_no_service_and_gets_the_same_image_again() {
     };
     let (path, _) = images("node01").unwrap();
     cluster.change_node("node02", |node| node.files.remove(&path));
-    assert_shows(&cluster.status_text(), &["cannot fail over", "node02 lacks the image of container site"]);
+    assert_shows(
+        &cluster.status_text(),
+        &["cannot fail over", "node02 lacks the image docker.io/library/busybox:1.37"],
+    );
     assert_shows(&report_text(&cluster.request(Request::Relocate(node("app"), node("node02")))), &["lacks the image"]);
     cluster.converge();
     assert_eq!(images("node01"), images("node02"));

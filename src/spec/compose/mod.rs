@@ -36,7 +36,7 @@ pub use folder::SpecFolder;
 use super::yaml_tree::YamlNode;
 use crate::desired::resources::Compose;
 use crate::desired::resources::application::{AppContainer, Application};
-use crate::desired::{Resource, ServiceState, Spec};
+use crate::desired::{Resource, ServiceState, Spec, single_container};
 use crate::model::secret_masking::is_secret;
 use crate::model::{Concealed, Located, SpecPath};
 use container::Sections;
@@ -52,8 +52,9 @@ const MAX_CONTAINERS: usize = 200;
 pub(super) fn read_all(spec: &mut Spec, root: &mut YamlNode, folder: SpecFolder<'_>) -> Vec<Located> {
     let mut findings = Vec::new();
     for (name, service) in spec.services.iter_mut().filter(|(_, it)| it.state != Some(ServiceState::Absent)) {
+        single_container::expand(name, service);
         for (index, resource) in service.resources.iter_mut().enumerate() {
-            let Resource::Compose(compose) = resource else { continue };
+            let Resource::Compose(compose @ Compose { short_form: None, .. }) = resource else { continue };
             let path = SpecPath::of(["services"]).at(name).at("resources").at(index).at("compose");
             let project = Project::open(folder, compose, (path.clone(), root.locate(&path)));
             let tree = project.load(compose);

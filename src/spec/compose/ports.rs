@@ -1,11 +1,11 @@
-//! Brings the `ports` of a Compose service into the form of the resource `container`.
+//! Brings the `ports` of a Compose service into one form.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use super::value::{KeyReader, Value};
 use crate::desired::resources::application::AppContainer;
-use crate::desired::resources::container::PortMapping;
+use crate::desired::resources::ports::{PortMapping, parts};
 
 pub(super) fn read(keys: &KeyReader<'_>, container: &mut AppContainer) {
     let (ports, is_private) = (keys.items("ports"), container.networks.values().all(|it| it.internal));
@@ -27,15 +27,14 @@ pub(super) fn read(keys: &KeyReader<'_>, container: &mut AppContainer) {
 
 /// The ports on which the program itself listens, each with whether it is of UDP.
 fn inner_ports(value: &Value<'_>) -> Option<impl Iterator<Item = (u16, bool)> + use<>> {
-    let [_, _, inside, protocol] = if value.is_map() { long_form(value)? } else { short_form(value.text()?) };
+    let [_, _, inside, protocol] = if value.is_map() { long_form(value)? } else { parts(value.text()?) };
     let (first, last) = inside.split_once('-').unwrap_or((inside, inside));
     let is_udp = protocol.eq_ignore_ascii_case("udp");
     Some((first.parse().ok()?..=last.parse().ok()?).map(move |port| (port, is_udp)))
 }
 
 fn port(value: &Value<'_>) -> Option<String> {
-    let [address, outside, inside, protocol] =
-        if value.is_map() { long_form(value)? } else { short_form(value.text()?) };
+    let [address, outside, inside, protocol] = if value.is_map() { long_form(value)? } else { parts(value.text()?) };
     let address = address.trim_matches(['[', ']']);
     let address = match address.parse::<IpAddr>() {
         Ok(IpAddr::V6(address)) if !address.is_unspecified() => {
@@ -61,13 +60,6 @@ fn port(value: &Value<'_>) -> Option<String> {
         return Some(text);
     }
     None
-}
-
-fn short_form(text: &str) -> [&str; 4] {
-    let (numbers, protocol) = text.split_once('/').unwrap_or((text, "tcp"));
-    let (rest, inside) = numbers.rsplit_once(':').unwrap_or(("", numbers));
-    let (address, outside) = rest.rsplit_once(':').unwrap_or(("", rest));
-    [address, outside, inside, protocol]
 }
 
 fn long_form<'a>(value: &Value<'a>) -> Option<[&'a str; 4]> {

@@ -189,8 +189,14 @@ fn resolve(
     (value, written): (&Value<'_>, &WrittenVolume<'_>),
     container: &mut AppContainer,
 ) -> Option<AppVolume> {
-    let volume =
-        |kind, source| AppVolume { at: value.path.clone(), kind, source, read_only: written.read_only, nas: None };
+    let volume = |kind, source| AppVolume {
+        at: value.path.clone(),
+        kind,
+        source,
+        read_only: written.read_only,
+        label: None,
+        nas: None,
+    };
     let kind = if written.is_populated { VolumeKind::Volume } else { VolumeKind::Folder };
     let path = match written.source.map(|name| (name, declared.get(name))) {
         // `storage.py` has the same name for a volume that only the image declares.

@@ -93,7 +93,7 @@ fn run_all(release: Release) {
     lab.run(&["unplug", first]).exits(0);
     lab.wait_for_service_on(second, "db");
     lab.wait_for_service_on(second, "web");
-    let started = || lab.sh(second, "systemctl show -P InvocationID bricklayer-container-site");
+    let started = || lab.sh(second, "systemctl show -P InvocationID bricklayer-compose-web@site");
     let before = started();
     lab.run(&["plug", first]).exits(0);
     lab.wait_until(second, &format!("crm_mon -1 | grep -q 'Online:.*{first}'"));

@@ -76,7 +76,9 @@ pub fn query_application(world: &mut World, at: &NodeName, call: &Call<'_>) -> O
 pub fn query_files(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     let is_listed = |path: &&String| {
         let unit = path.strip_prefix("/etc/systemd/system/bricklayer-").filter(|it| !it.contains('/'));
-        ["/etc/bricklayer/compose/", "/etc/bricklayer/containers/"].iter().any(|it| path.starts_with(it))
+        ["/etc/bricklayer/compose/", "/etc/bricklayer/containers/", "/usr/local/lib/bricklayer/prepare-container-"]
+            .iter()
+            .any(|it| path.starts_with(it))
             || unit.is_some_and(|it| it.starts_with("compose-") || it.starts_with("container-"))
     };
     printed(world.nodes[at].files.keys().filter(is_listed).flat_map(|it| [it, "\n"]).collect::<String>())

@@ -10,7 +10,6 @@ pub(crate) mod update;
 
 use crate::desired::resources::Compose;
 use crate::desired::resources::application::NasMount;
-use crate::desired::resources::compose::unit_name;
 use crate::desired::resources::container::PROGRAM;
 use crate::desired::resources::files::{OnChange, ProgramFile, ProgramFiles, generated};
 use crate::desired::rules::services::ServiceResource;
@@ -28,10 +27,10 @@ pub(super) fn nas_mounts(resource: &Resource) -> impl Iterator<Item = &NasMount>
 
 pub(super) fn files(spec: &Spec, entry: &ServiceResource<'_>, compose: &Compose) -> ProgramFiles {
     let service = entry.service_name;
-    let unit = format!(include_str!("compose.service"), program = PROGRAM, service = service);
+    let unit = format!(include_str!("compose.service"), program = PROGRAM, service = compose.name(service));
     generated([
-        (format!("{UNITS}{}.service", unit_name(service)), ProgramFile::of_text(unit, OnChange::Nothing)),
+        (format!("{UNITS}{}.service", compose.unit_name(service)), ProgramFile::of_text(unit, OnChange::Nothing)),
         // `update` compares them with those of the running containers.
-        (settings::path(service), ProgramFile::of_concealed(settings::text(spec, entry, compose), OnChange::Nothing)),
+        (settings::path(entry), ProgramFile::of_concealed(settings::text(spec, entry, compose), OnChange::Nothing)),
     ])
 }

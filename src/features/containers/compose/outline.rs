@@ -27,7 +27,7 @@ fn outline(spec: &Spec, name: &str, container: &AppContainer) -> impl Iterator<I
 pub(crate) fn add_to_first_plan(cx: &PlanContext<'_>, found: &mut Assessment) {
     for entry in all_resources(cx.spec) {
         let Resource::Compose(compose) = entry.resource else { continue };
-        let (path, nodes) = (settings::path(entry.service_name), cx.spec.eligible_nodes(entry.service));
+        let (path, nodes) = (settings::path(&entry), cx.spec.eligible_nodes(entry.service));
         let written: Vec<_> = nodes.iter().map(|node| conditions::file_written(&path, node)).collect();
         let mut steps =
             found.steps.iter_mut().filter(|step| step.provides.iter().any(|it| written.contains(it))).peekable();

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use super::settings;
 use crate::desired::resources::container::PROGRAM;
 use crate::desired::{Resource, Spec};
 use crate::model::{
-    Blocked, Cause, Command, Condition, Next, Place, Program, Sentence, ServiceName, Step, Subject, SubjectKind,
+    Blocked, Cause, Command, Condition, Next, Place, Program, Risk, Sentence, ServiceName, Step, Subject, SubjectKind,
     SubjectState, Verb,
 };
 use crate::observed::pacemaker::PacemakerState;
@@ -35,8 +36,7 @@ impl RequestPlanner for RestartContainer<'_> {
         if cx.intent.ran.contains(&subject.step_id(Verb::Restart)) {
             return found.met(self.goal(cx.spec));
         }
-        let has_it =
-            |it: &Resource| matches!(it, Resource::Compose(it) if it.application.0.containers.contains_key(*name));
+        let has_it = |it: &Resource| matches!(it, Resource::Compose(it) if !it.keeps_old_unit && it.application.0.containers.contains_key(*name));
         let entry = programs::of_service(cx.spec, service).find(|it| has_it(it.resource));
         let node = entry.as_ref().and_then(|it| PacemakerState::observed(cx).known()?.node_running(cx.spec, &it.id()));
         let summary = format!("restart container {name}");
@@ -44,15 +44,18 @@ impl RequestPlanner for RestartContainer<'_> {
             |because, hint| Blocked::new(Cause::Refused, because, hint).step(&subject, Verb::Restart, summary.clone());
         found.add_step(match (entry, node.filter(|it| cx.answers(it))) {
             (None, _) => refusal(
-                "only a container of a Compose application restarts alone",
-                "leave out `--container`".to_owned(),
+                "the container still has the unit of an earlier release",
+                format!(
+                    "leave out `--container`, or run {} first",
+                    cx.suggest(Next::ApplyAllowing(&[Risk::Disruptive]))
+                ),
             ),
             (_, None) => refusal(
                 "the application runs on no node that answers",
                 format!("run {} to see why", cx.suggest(Next::Status)),
             ),
-            (_, Some(node)) => {
-                let command = Command::changes(Program::Tool(PROGRAM), ["restart", service.as_str(), *name])
+            (Some(entry), Some(node)) => {
+                let command = Command::changes(Program::Tool(PROGRAM), ["restart", &settings::name(&entry), *name])
                     .within(LONGEST_RESTART);
                 Step::run(
                     &subject,

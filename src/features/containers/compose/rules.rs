@@ -16,7 +16,7 @@ pub(crate) fn check(spec: &Spec, entry: &ServiceResource<'_>, compose: &Compose,
     // The path of the resource itself leads into the Compose file.
     let (name, at) = (entry.service_name, SpecPath::of(&entry.path.0[..entry.path.0.len() - 1]));
     let earlier = || entry.service.resources[..entry.index].iter();
-    if let Some(first) = earlier().find_map(|it| if let Resource::Compose(it) = it { Some(it) } else { None }) {
+    if let Some(first) = earlier().find_map(with_file) {
         let hint = match in_subfolder(&first.file, &compose.file) {
             Some(file) => {
                 format!("remove this line, and add `include: [{file}]` to {}; or move it to a new service", first.file)
@@ -37,7 +37,7 @@ pub(crate) fn check(spec: &Spec, entry: &ServiceResource<'_>, compose: &Compose,
     sources::check(spec, entry, findings);
     let subfolder = |it: &Mount| it.options.iter().find(|it| it.starts_with("subdir-mount=")).cloned();
     let is_twin = |other: &ServiceResource<'_>| {
-        matches!(other.resource, Resource::Compose(_))
+        with_file(other.resource).is_some()
             && settings::storage(spec, other)
                 .is_some_and(|it| it.volume == storage.volume && subfolder(it) == subfolder(storage))
     };
@@ -50,6 +50,10 @@ pub(crate) fn check(spec: &Spec, entry: &ServiceResource<'_>, compose: &Compose,
         );
         findings.error_if_new(at, "compose-shared", message, hint);
     }
+}
+
+fn with_file(resource: &Resource) -> Option<&Compose> {
+    if let Resource::Compose(it @ Compose { short_form: None, .. }) = resource { Some(it) } else { None }
 }
 
 /// The path of `file` from the folder of `first`, if it is in a folder below. Only then does it keep its own relative paths.

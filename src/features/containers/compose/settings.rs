@@ -4,6 +4,7 @@
 //! a plan can name what has changed without showing a value. The lines of the container `#` are no part of any container's
 //! definition, so the program of an earlier release ignores those that it does not know.
 
+use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use base64::Engine as _;
@@ -21,9 +22,20 @@ use crate::features::containers::{mappings, mariadb, sources};
 use crate::model::{Concealed, ServiceName, Stdin};
 
 const FORMAT: u32 = 1;
+/// No planner knows the values in the lines behind this one, so they are no part of a checksum.
+const SECRETS_FOLLOW: &str = "#\tsecret_variables\ttrue\n";
 
-pub(crate) fn path(service: &ServiceName) -> String {
-    format!("{FOLDER}/{service}")
+/// The name of the application on the nodes.
+pub(super) fn name(entry: &ServiceResource<'_>) -> String {
+    if let Resource::Compose(it) = entry.resource {
+        it.name(entry.service_name)
+    } else {
+        entry.service_name.to_string()
+    }
+}
+
+pub(crate) fn path(entry: &ServiceResource<'_>) -> String {
+    format!("{FOLDER}/{}", name(entry))
 }
 
 /// The mount that has the volumes of the application.
@@ -34,18 +46,25 @@ pub(super) fn storage<'a>(spec: &'a Spec, entry: &ServiceResource<'_>) -> Option
 }
 
 pub(super) fn text(spec: &Spec, entry: &ServiceResource<'_>, compose: &Compose) -> Stdin {
-    Stdin::Concealed {
-        version: compose.application.0.version.clone(),
-        text: Concealed(lines(spec, entry, compose).into()),
+    let (application, mut text) = (&compose.application.0, lines(spec, entry, compose));
+    let variables = application.containers.iter().flat_map(|(name, it)| {
+        it.secret_variables.iter().map(move |(key, secret)| (format!("{name}\tenvironment {key}\t"), secret.clone()))
+    });
+    let secrets: Vec<_> = variables.collect();
+    if !secrets.is_empty() {
+        text += SECRETS_FOLLOW;
     }
+    Stdin::Concealed { version: application.version.clone(), text: Concealed(text.into()), secrets }
 }
 
 /// Each snapshot has the checksum of the settings of its time. `None` if the service has no application.
 pub(crate) fn checksum(spec: &Spec, service: &ServiceName) -> Option<String> {
-    all_resources(spec).filter(|it| it.service_name == service).find_map(|entry| {
+    let all = all_resources(spec).filter(|it| it.service_name == service).filter_map(|entry| {
         let Resource::Compose(compose) = entry.resource else { return None };
-        Some(BASE64.encode(Sha256::digest(lines(spec, &entry, compose))))
-    })
+        Some((name(&entry), lines(spec, &entry, compose)))
+    });
+    let text: String = all.collect::<BTreeMap<_, _>>().into_values().collect();
+    (!text.is_empty()).then(|| BASE64.encode(Sha256::digest(text)))
 }
 
 /// What the node needs to mount a volume that is on a NAS.
@@ -72,7 +91,7 @@ fn lines(spec: &Spec, entry: &ServiceResource<'_>, compose: &Compose) -> String 
         fields["image"] = WantedImage::of_application(entry.service_name, compose, &container.image).name.into();
         fields["ports"] = ports.map(|it| format!("--publish={}", it.argument())).collect();
         fields["files"] = Value::Object(files.collect());
-        fields["storage"] = storage(spec, entry).map(|it| it.path.as_str()).into();
+        fields["storage"] = storage(spec, entry).map_or("", |it| it.path.as_str()).into();
         // With any other address, no answer would come back.
         let sources = container.networks.iter().filter_map(|(name, it)| Some((name, it.source.as_ref()?.0)));
         let sources = sources.filter(|(_, it)| mappings::moving_addresses(spec, entry).contains(&(*it).into()));

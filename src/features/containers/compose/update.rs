@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use super::settings;
 use crate::desired::resources::Compose;
-use crate::desired::resources::compose::unit_name;
 use crate::desired::resources::container::PROGRAM;
 use crate::desired::rules::services::{ServiceResource, all_resources};
 use crate::desired::{Resource, conditions};
@@ -50,7 +49,7 @@ pub(crate) fn changes_of_file(
     compose: &Compose,
     node: &NodeName,
 ) -> Option<ChangedKeys> {
-    let path = settings::path(entry.service_name);
+    let path = settings::path(entry);
     let (exists, changed) = (cx.query(node, &node::has_file(&path)), cx.query(node, &query(cx, entry, compose, &path)));
     changed.known().filter(|_| exists.known() == Some(&true)).cloned()
 }
@@ -58,7 +57,7 @@ pub(crate) fn changes_of_file(
 /// Whether each node that answers has the settings of the spec for the next start.
 pub(crate) fn is_on_nodes(cx: &PlanContext<'_>, service: &ServiceName) -> bool {
     all_resources(cx.spec).filter(|it| it.service_name == service).all(|entry| {
-        let Resource::Compose(compose) = entry.resource else { return true };
+        let Resource::Compose(compose @ Compose { keeps_old_unit: false, .. }) = entry.resource else { return true };
         let mut nodes = cx.spec.eligible_nodes(entry.service).into_iter().filter(|it| cx.answers(it));
         nodes.all(|node| changes_of_file(cx, &entry, compose, node).is_some_and(|it| it.is_empty()))
     })
@@ -71,7 +70,7 @@ pub(crate) fn is_whole(keys: &[String]) -> bool {
 
 pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     for entry in all_resources(cx.spec).filter(|it| !it.service.is_omitted && cx.intent.request.is_none()) {
-        let Resource::Compose(compose) = entry.resource else { continue };
+        let Resource::Compose(compose @ Compose { keeps_old_unit: false, .. }) = entry.resource else { continue };
         let Observed::Known(pacemaker) = PacemakerState::observed(cx) else { return };
         let (name, id) = (entry.service_name, entry.id());
         let Some(node) = pacemaker.node_running(cx.spec, &id).filter(|it| cx.answers(it)) else { continue };
@@ -79,7 +78,7 @@ pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
             Subject::new(SubjectKind::Resource, &id),
             Sentence::new(format!("update the containers of {name}")).on(node),
         );
-        let running = format!("/run/{}/settings", unit_name(name));
+        let running = format!("/run/{}/settings", compose.unit_name(name));
         let step = match cx.query(node, &query(cx, &entry, compose, &running)) {
             Observed::Known(changed) if changed.is_empty() => continue,
             Observed::Pending(_) | Observed::Unknown(UnknownReason::NotAsked) => continue,
@@ -99,7 +98,7 @@ pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
             }
             Observed::Known(changed) => {
                 let command =
-                    Command::changes(Program::Tool(PROGRAM), ["update", name.as_str()]).within(LONGEST_UPDATE);
+                    Command::changes(Program::Tool(PROGRAM), ["update", &compose.name(name)]).within(LONGEST_UPDATE);
                 let step = Step::run(&subject, Verb::Replace, summary, Place::On(node.clone()), command);
                 let step = explained(after_all_nodes(cx, &entry, step), (&entry, node), compose, &changed);
                 let snapshot = settings::storage(cx.spec, &entry).filter(|it| it.has_snapshots());
@@ -112,13 +111,17 @@ pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
         if matches!(&step.work, Work::Run(run) if run.risk > Risk::Safe) {
             hold_back_settings(cx, &entry, found);
         }
-        found.add_step(Step { service: Some(name.clone()), ..step });
+        // A change of its `files` restarts the whole unit, which then has the new settings too.
+        match found.steps.iter_mut().find(|it| it.id == subject.step_id(Verb::Restart)) {
+            Some(restart) => restart.why.extend(step.why),
+            None => found.add_step(Step { service: Some(name.clone()), ..step }),
+        }
     }
 }
 
 /// Otherwise, the next failover would make the update that nobody has allowed.
 fn hold_back_settings(cx: &PlanContext<'_>, entry: &ServiceResource<'_>, found: &mut Assessment) {
-    let (path, nodes) = (settings::path(entry.service_name), cx.spec.eligible_nodes(entry.service));
+    let (path, nodes) = (settings::path(entry), cx.spec.eligible_nodes(entry.service));
     let written: Vec<_> = nodes.into_iter().map(|node| conditions::file_written(&path, node)).collect();
     for step in found.steps.iter_mut().filter(|step| step.provides.iter().any(|it| written.contains(it))) {
         let impact = Sentence::about(entry.service_name).words("has the new settings from its next start on");
@@ -130,7 +133,12 @@ fn hold_back_settings(cx: &PlanContext<'_>, entry: &ServiceResource<'_>, found: 
 /// after its images.
 fn after_all_nodes(cx: &PlanContext<'_>, entry: &ServiceResource<'_>, step: Step) -> Step {
     let nodes = cx.spec.eligible_nodes(entry.service).into_iter().filter(|it| cx.answers(it));
-    let paths = [settings::path(entry.service_name), PROGRAM.to_owned(), PODMAN_SETTINGS.to_owned()];
+    // The checksum of a snapshot covers all applications of the service.
+    let applications = ServiceResource::all(entry.service_name, entry.service)
+        .filter(|it| matches!(it.resource, Resource::Compose(it) if !it.keeps_old_unit));
+    let files = applications.flat_map(|it| it.files(cx.spec).into_keys());
+    let paths: Vec<String> =
+        files.map(|it| it.to_string()).chain([PROGRAM, PODMAN_SETTINGS].map(str::to_owned)).collect();
     let written = nodes.flat_map(|node| paths.iter().map(move |path| conditions::file_written(path, node)));
     written.fold(step.requires(conditions::pacemaker_configured(cx.spec)), Step::requires)
 }

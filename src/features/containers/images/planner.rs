@@ -1,11 +1,12 @@
 //! Pulls an image on one node by its name, and on the others by the digest that this node got. If the registry
 //! does not have that, they get a copy.
 
+use std::path::Path;
+
 use super::commands::{self, PulledImage};
 use super::state::ContainerImages;
 use super::wanted::WantedImage;
-use crate::desired::{Resource, conditions, subjects};
-use crate::features::containers::mappings;
+use crate::desired::{conditions, subjects};
 use crate::model::{
     Cause, Command, Condition, Difference, NodeName, Observed, Place, Sentence, Step, UnknownReason, Verb,
 };
@@ -39,8 +40,10 @@ pub(crate) fn assess(images: &ContainerImages<'_>, found: &mut Assessment) {
                     refusal
                 }
             };
-            let step = if own == ready { step } else { step.provides(own) };
-            found.add_step(Step { service: Some(images.entry.service_name.clone()), ..step.provides(ready.clone()) });
+            found.add_step(Step {
+                service: Some(images.entry.service_name.clone()),
+                ..step.provides(own).provides(ready.clone())
+            });
         }
         if usable == images.wanted.len() {
             found.met(ready);
@@ -58,17 +61,17 @@ fn copy(images: &ContainerImages<'_>, image: &WantedImage<'_>, node: &NodeName) 
 
 /// The condition that `node` has this one image.
 fn pulled(images: &ContainerImages<'_>, image: &WantedImage<'_>, node: &NodeName) -> Condition {
-    let id = images.entry.id();
-    match (images.entry.resource, image.name.rsplit_once(':')) {
-        (Resource::Compose(_), Some((_, tag))) => conditions::ready_for_files(&format!("{id}.{tag}"), node),
-        _ => conditions::ready_for_files(&id, node),
-    }
+    let tag = image.name.rsplit(':').next().unwrap_or_default();
+    conditions::ready_for_files(&format!("{}.{tag}", images.entry.id()), node)
 }
 
-/// An application puts such a volume on the storage by itself.
+/// A Compose application puts such a volume on its storage. A `container` need not have any storage.
 fn lost_data(images: &ContainerImages<'_>, image: &PulledImage, node: &NodeName) -> Option<Step> {
-    let Resource::Container(container) = images.entry.resource else { return None };
-    let path = image.volumes.iter().find(|path| !mappings::covers(container, path))?;
+    let container = images.entry.resource.short_form()?;
+    let bound = container.volumes.iter().filter_map(|it| it.split(':').nth(1));
+    let in_memory = container.options.iter().filter_map(|it| it.strip_prefix("--tmpfs=")?.split(':').next());
+    let covered: Vec<&str> = bound.chain(in_memory).collect();
+    let path = image.volumes.iter().find(|path| !covered.iter().any(|it| Path::new(path).starts_with(it)))?;
     let summary = Sentence::new(format!("check container {}", container.name)).on(node);
     let because = format!("the image keeps data in {path}, which each stop would delete");
     let hint = format!("add `PATH:{path}` to `volumes`; if that data can be lost, add `--tmpfs={path}` to `options`");

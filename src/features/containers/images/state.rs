@@ -2,7 +2,6 @@
 
 use super::commands::{self, PulledImage};
 use super::wanted::WantedImage;
-use crate::desired::Resource;
 use crate::desired::rules::services::{ServiceResource, all_resources};
 use crate::model::{Next, NodeName, Observed, ServiceName};
 use crate::observed::PlanContext;
@@ -22,11 +21,9 @@ impl<'a> ContainerImages<'a> {
     }
 
     pub(crate) fn on(&self, image: &WantedImage<'_>, node: &NodeName) -> Observed<Option<PulledImage>> {
-        match self.entry.resource {
-            Resource::Compose(_) => {
-                self.cx.query(node, &commands::list(image)).map(|all| all.get(&image.name).cloned())
-            }
-            _ => self.cx.query(node, &commands::query(image)),
+        match self.entry.resource.short_form() {
+            None => self.cx.query(node, &commands::list(image)).map(|all| all.get(&image.name).cloned()),
+            Some(_) => self.cx.query(node, &commands::query(image)),
         }
     }
 
@@ -60,10 +57,7 @@ impl<'a> ContainerImages<'a> {
 pub(crate) fn other_image(cx: &PlanContext<'_>, service: &ServiceName, node: &NodeName) -> Option<String> {
     let missing = ContainerImages::all(cx).filter(|it| it.entry.service_name == service).find_map(|images| {
         let image = images.wanted.iter().find(|image| images.is_missing_on(image, node))?;
-        Some(match images.entry.resource {
-            Resource::Container(container) => format!("of container {}", container.name),
-            _ => image.source.to_owned(),
-        })
+        Some(image.source)
     })?;
     Some(format!("{node} lacks the image {missing}: run {}", cx.suggest(Next::Apply)))
 }

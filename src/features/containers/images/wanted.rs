@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::desired::Resource;
-use crate::desired::resources::{Compose, Container};
+use crate::desired::resources::Compose;
 use crate::desired::rules::services::ServiceResource;
 use crate::model::{SecretRef, ServiceName, hash};
 
@@ -21,20 +21,19 @@ fn tag(text: &str) -> String {
 }
 
 impl<'a> WantedImage<'a> {
-    pub(crate) fn of_container(Container { name, image, login, .. }: &'a Container) -> Self {
-        Self { source: image, name: format!("localhost/bricklayer/{name}:{}", tag(image)), login: login.as_ref() }
-    }
-
     /// Containers with the same `source` share one image, even if its tag moves.
     pub(crate) fn of_application(service: &ServiceName, compose: &'a Compose, source: &'a str) -> Self {
         let version = tag(&format!("{source} {}", compose.refresh.as_deref().unwrap_or_default()));
-        let name = format!("localhost/bricklayer/compose/{}:{version}", tag(service.as_str()));
+        let name = match &compose.short_form {
+            // A new name would pull the tag again, which may have moved.
+            Some(container) => format!("localhost/bricklayer/{}:{}", container.name, tag(source)),
+            None => format!("localhost/bricklayer/compose/{}:{version}", tag(service.as_str())),
+        };
         Self { source, name, login: compose.login.as_ref() }
     }
 
     pub(crate) fn all(entry: &ServiceResource<'a>) -> Vec<Self> {
         match entry.resource {
-            Resource::Container(container) => vec![Self::of_container(container)],
             Resource::Compose(compose) => {
                 let sources: BTreeSet<&str> = compose.application.0.containers.values().map(|it| &*it.image).collect();
                 sources.into_iter().map(|it| Self::of_application(entry.service_name, compose, it)).collect()

@@ -3,16 +3,15 @@
 use std::borrow::Cow;
 
 use super::{FILE, SettingNeed, views, with_setting};
-use crate::desired::resources::{Compose, Container};
+use crate::desired::resources::Compose;
 use crate::desired::rules::services::ServiceResource;
 use crate::desired::{Resource, Spec};
 use crate::features::containers::compose::update;
-use crate::features::containers::{mappings, unit};
+use crate::features::containers::mappings;
 use crate::model::{Subject, SubjectKind};
 use crate::observed::PlanContext;
 use crate::plan::new_default::NewDefault;
 use crate::plan::planner::Assessment;
-use crate::tools::node;
 
 /// Whether the nodes have a MariaDB of this resource, and none of them has its setting.
 fn is_deployed_without(cx: &PlanContext<'_>, entry: &ServiceResource<'_>) -> bool {
@@ -20,9 +19,6 @@ fn is_deployed_without(cx: &PlanContext<'_>, entry: &ServiceResource<'_>) -> boo
         return false;
     }
     let lacks_setting = |node| match entry.resource {
-        Resource::Container(it) => {
-            Some(!cx.query(node, &node::text_of(&unit::path(it))).known()?.as_ref()?.contains(FILE))
-        }
         Resource::Compose(it) => {
             let is_lacking = |keys: &Vec<String>| !update::is_whole(keys) && keys.iter().any(|it| it.ends_with(FILE));
             let changed = update::changes_of_file(cx, entry, it, node)?;
@@ -42,11 +38,7 @@ pub(crate) fn stage(cx: &PlanContext<'_>, spec: &mut Cow<'_, Spec>) {
     for entry in mappings::with_containers(cx.spec).filter(|it| is_deployed_without(cx, it)) {
         let resource =
             spec.to_mut().services.get_mut(entry.service_name).and_then(|it| it.resources.get_mut(entry.index));
-        if let Some(
-            Resource::Container(Container { mariadb_defaults, lacks_mariadb_defaults, .. })
-            | Resource::Compose(Compose { mariadb_defaults, lacks_mariadb_defaults, .. }),
-        ) = resource
-        {
+        if let Some(Resource::Compose(Compose { mariadb_defaults, lacks_mariadb_defaults, .. })) = resource {
             (*mariadb_defaults, *lacks_mariadb_defaults) = (Some(cx.intent.takes_new_defaults()), true);
         }
     }
@@ -54,9 +46,7 @@ pub(crate) fn stage(cx: &PlanContext<'_>, spec: &mut Cow<'_, Spec>) {
 
 pub(crate) fn announce(cx: &PlanContext<'_>, found: &mut Assessment) {
     for entry in mappings::with_containers(cx.spec) {
-        let (Resource::Container(Container { lacks_mariadb_defaults: true, .. })
-        | Resource::Compose(Compose { lacks_mariadb_defaults: true, .. })) = entry.resource
-        else {
+        let Resource::Compose(Compose { lacks_mariadb_defaults: true, .. }) = entry.resource else {
             continue;
         };
         let (service, key) = (entry.service_name, entry.resource.key());

@@ -14,13 +14,13 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 use crate::desired::Resource;
 use crate::desired::resources::application::{AppContainer, AppSecret};
 use crate::desired::resources::container::repository;
-use crate::desired::resources::{Compose, Container};
+use crate::desired::resources::{Compose, ResourceType as _};
 use crate::desired::rules::services::ServiceResource;
 use crate::model::{Findings, SpecPath};
 
 /// With `loose`, a version without this setting still starts.
-pub(super) const TEXT: &str = "[mariadb]\nloose_innodb_log_file_buffering=ON\n";
-pub(super) const FILE: &str = "/etc/bricklayer-mariadb/my.cnf";
+const TEXT: &str = "[mariadb]\nloose_innodb_log_file_buffering=ON\n";
+const FILE: &str = "/etc/bricklayer-mariadb/my.cnf";
 const OPTION: &str = "--loose-innodb-log-file-buffering=ON";
 const HOME: &str = "MARIADB_HOME";
 const BITNAMI_OPTIONS: &str = "MARIADB_EXTRA_FLAGS";
@@ -28,7 +28,7 @@ const BITNAMI_OPTIONS: &str = "MARIADB_EXTRA_FLAGS";
 const IMAGES: [&str; 4] = ["library/mariadb", "linuxserver/mariadb", "bitnami/mariadb", "bitnamilegacy/mariadb"];
 const FIRST_VERSION: (u32, u32) = (10, 8);
 
-/// What a container of either resource shows of its database.
+/// What a container shows of its database.
 struct DatabaseView<'a> {
     at: SpecPath,
     image: &'a str,
@@ -45,25 +45,16 @@ enum SettingNeed {
 }
 
 impl<'a> DatabaseView<'a> {
-    fn of_container(it: &'a Container, at: SpecPath) -> Self {
-        let secrets = it.secrets.keys().map(|name| (name.as_str(), ""));
-        Self {
-            at,
-            image: &it.image,
-            environment: it.environment.iter().map(|(name, it)| (name.as_str(), &**it)).chain(secrets).collect(),
-            words: it.command.iter().chain(&it.options).collect(),
-            files: it.files.values().filter_map(|it| Some(it.content.as_ref()?.as_bytes().into())).collect(),
-        }
-    }
-
-    fn of_application(it: &'a AppContainer) -> Self {
+    fn of(compose: &'a Compose, it: &'a AppContainer) -> Self {
         let configs = it.secrets.values().filter_map(|it| Some(BASE64.decode(&it.base64).ok()?.into()));
+        let listed = compose.files().values().filter_map(|it| Some(it.content.as_ref()?.as_bytes().into()));
+        let secrets = it.secret_variables.keys().map(|name| (name.as_str(), ""));
         Self {
             at: it.at.clone(),
             image: &it.image,
-            environment: it.environment.iter().map(|(name, it)| (&**name, &**it)).collect(),
-            words: it.command.iter().chain(&it.entrypoint).flatten().collect(),
-            files: it.files.values().map(|it| Cow::Borrowed(&**it)).chain(configs).collect(),
+            environment: it.environment.iter().map(|(name, it)| (&**name, &**it)).chain(secrets).collect(),
+            words: it.command.iter().chain(&it.entrypoint).chain(it.options.get("options")).flatten().collect(),
+            files: it.files.values().map(|it| Cow::Borrowed(&**it)).chain(configs).chain(listed).collect(),
         }
     }
 
@@ -104,13 +95,8 @@ impl<'a> DatabaseView<'a> {
     }
 }
 
-/// The further variables of a container, if it gets [`FILE`].
-pub(super) fn variables(container: &Container) -> Vec<(String, String)> {
-    DatabaseView::of_container(container, SpecPath::default()).variables(container.mariadb_defaults != Some(false))
-}
-
 pub(super) fn with_setting<'a>(compose: &Compose, container: &'a AppContainer) -> Cow<'a, AppContainer> {
-    let variables = DatabaseView::of_application(container).variables(compose.mariadb_defaults != Some(false));
+    let variables = DatabaseView::of(compose, container).variables(compose.mariadb_defaults != Some(false));
     if variables.is_empty() {
         return Cow::Borrowed(container);
     }
@@ -127,11 +113,8 @@ pub(super) fn is_own_key(key: &str) -> bool {
 
 fn views<'a>(entry: &ServiceResource<'a>) -> Vec<DatabaseView<'a>> {
     match entry.resource {
-        Resource::Container(it) if it.mariadb_defaults != Some(false) => {
-            vec![DatabaseView::of_container(it, entry.path.clone())]
-        }
         Resource::Compose(it) if it.mariadb_defaults != Some(false) => {
-            it.application.0.containers.values().map(DatabaseView::of_application).collect()
+            it.application.0.containers.values().map(|own| DatabaseView::of(it, own)).collect()
         }
         _ => Vec::new(),
     }

@@ -81,15 +81,19 @@ fn await_answer(cx: &PlanContext<'_>, resource: &CheckedResource<'_>) -> Option<
             ProbeResult::Overdue(reason) => {
                 let log = resource.log_hint(cx);
                 let hint = match resource.compose {
-                    Some(Compose { file, .. }) => {
+                    Some(Compose { file, short_form, .. }) => {
                         let apply = cx.suggest(Next::ApplyAllowing(&[Risk::Disruptive]));
+                        let keys = match short_form {
+                            Some(it) => format!("the keys of container {}", it.name),
+                            None => format!("{file} or its .env"),
+                        };
                         match snapshots::undo_hint(cx, resource.service) {
                             Some(undo) => format!(
-                                "to undo the update with its data, run {undo}; or correct {file} or its .env, and run {apply}; {log}"
+                                "to undo the update with its data, run {undo}; or correct {keys}, and run {apply}; {log}"
                             ),
-                            None => format!(
-                                "correct {file} or its .env, or undo their last edit to go back, then run {apply}; {log}"
-                            ),
+                            None => {
+                                format!("correct {keys}, or undo their last edit to go back, then run {apply}; {log}")
+                            }
                         }
                     }
                     None => format!("correct the program or its `check`, then run the same command again; {log}"),

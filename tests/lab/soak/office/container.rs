@@ -23,7 +23,7 @@ fn change_image_and_variables(guide: &Guide) {
     guide.edit(":/elsewhere", ":/data");
     guide.edit("TZ: UTC", &format!("TEXT: {}", serde_json::json!(TEXT)));
     fs::write(guide.lab.path("admin.password"), format!("{SECRET}\r\n")).unwrap();
-    guide.run("apply").exits(3).prints("restart app-site");
+    guide.run("apply").exits(3).prints("site: environment ADMIN_PASSWORD");
     guide.edit("1.38", "1.39");
     guide.run("apply --allow disruptive").exits(0);
     assert_eq!(get(guide, "192.168.7.83/cgi-bin/show").stdout, format!("{TEXT}|{SECRET}"));
@@ -50,7 +50,7 @@ fn run_all(release: Release) {
     let written = guide.write_through_failures("app", save);
     assert_none_lost(&written, &get(&guide, "192.168.7.83/log").stdout);
     lab.sh(guide.active_and_standby("app")[1], "podman rmi --all --force");
-    guide.run("status").exits(2).prints("lacks the image of container site");
+    guide.run("status").exits(2).prints("lacks the image docker.io/library/busybox:1.39");
 }
 
 #[test]

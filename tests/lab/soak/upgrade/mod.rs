@@ -2,6 +2,7 @@
 //! was not allowed, and that two replicas lose rows without lockstep. `tests/soak/upgrade` builds the release and runs this.
 
 mod all_services;
+mod containers;
 
 use std::path::PathBuf;
 use std::thread::sleep;

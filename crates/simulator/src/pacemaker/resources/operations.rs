@@ -39,6 +39,9 @@ pub(crate) fn finish_jobs(world: &mut World, dc: &NodeName) {
 
 fn finish_operation(world: &mut World, dc: &NodeName, config: &Config, name: &NodeName, id: &str, job: &Job) {
     let known = config.primitives().find(|primitive| primitive.id == id).cloned();
+    // The executor stops a resource with the agent that has started it.
+    let started = world.nodes[name].resources.get(id).filter(|_| job.task == OperationKind::Stop);
+    let known = known.filter(|it| it.class != "systemd" || started.is_none_or(|started| started.agent == it.kind));
     let primitive = known.unwrap_or_else(|| orphan_on(world, name, id));
     let (rc, reason) = match job.task {
         OperationKind::Start => agents::start(world, name, &primitive),
