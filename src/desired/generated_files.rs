@@ -20,3 +20,12 @@ impl ServiceResource<'_> {
         features.flat_map(|it| it.files(spec, self)).chain(self.resource.settings().files().clone()).collect()
     }
 }
+
+/// The files of a server that a node has only once.
+pub(crate) struct SingleServer {
+    pub(crate) is_resource: fn(&super::Resource) -> bool,
+    /// A file, and the text in it that names the service.
+    pub(crate) owner: (String, String),
+    /// The folder of that file is last.
+    pub(crate) paths: Vec<String>,
+}

@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 
 use super::{
     backups, containers, controls, dependencies, directories, file_history, images, lockstep, mariadb, nfs, notify,
-    package_scratch, postgresql, program_files, proxy, rehearsal, samba, supervisor, tls, verify, watchdog,
+    package_scratch, postgresql, program_files, proxy, rehearsal, removed_services, samba, supervisor, tls, verify, watchdog,
 };
 use crate::drill;
 use crate::tools::corosync::join_unit;
@@ -47,6 +47,7 @@ const ALL: &[Installation] = &[
     program_files::former_secrets::INSTALLATION,
     containers::INSTALLATION,
     proxy::INSTALLATION,
+    removed_services::INSTALLATION,
     verify::program::INSTALLATION,
     backups::program::INSTALLATION,
     file_history::program::INSTALLATION,

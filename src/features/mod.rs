@@ -37,6 +37,7 @@ mod program_files;
 mod proxy;
 pub(crate) mod rehearsal;
 pub(crate) mod removal;
+mod removed_services;
 pub(crate) mod retire;
 pub mod rgmanager;
 mod samba;
@@ -85,6 +86,7 @@ use pool_upgrade::PoolUpgrade;
 use program_files::FilesOfPrograms;
 use proxy::Proxies;
 use rehearsal::Rehearsals;
+use removed_services::RemovedServices;
 use samba::SambaServers;
 use snapshots::Snapshots;
 use supervisor::Supervisor;
@@ -206,6 +208,7 @@ impl Roles for StateRoles {
             neighbours::ports::taken,
         ],
         stages: &[
+            removed_services::stage,
             migration::stage::apply,
             images::state::stage,
             snapshots::choice::stage,
@@ -253,6 +256,7 @@ impl Roles for PlanRoles {
             &containers::compose::update::assess,
             &containers::leftovers::assess,
             &containers::old_unit::await_stop,
+            &removed_services::assess,
             &HealthChecks,
             &Notifications,
         ],
@@ -319,7 +323,7 @@ impl Roles for ReportRoles {
             &Dependencies,
         ],
         reminders: &[&postgresql::Servers, &OtherDatabases, &VolumeAccess],
-        notices: &[&Supervisor, &Migrations, &HealthChecks, &Proxies, &OldPrograms, &Dependencies],
+        notices: &[&Supervisor, &Migrations, &HealthChecks, &Proxies, &OldPrograms, &Dependencies, &RemovedServices],
         parts: &[&Encryption, &Backups, &Verifications, &PoolUpgrade, &Images, &Snapshots, &Notifications, &Controls],
         removal: removal::add_status,
         other_manager: &rgmanager::RgmanagerStatus,

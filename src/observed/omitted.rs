@@ -70,9 +70,9 @@ impl<'a> OmittedObjects<'a> {
         }
         Lockstep.choose(cx, cib.as_deref(), &mut completion.spec);
         completion.mounts(cx);
+        StateRoles::get().stages.iter().for_each(|stage| stage(cx, &mut completion.spec));
         completion.volumes(cx);
         completion.peers(cx);
-        StateRoles::get().stages.iter().for_each(|stage| stage(cx, &mut completion.spec));
         let CompletedSpec { spec, findings } = completion;
         Self { findings, spec: conflict.map_or(Ok(spec), Err), other_cluster }
     }
@@ -274,7 +274,7 @@ impl CompletedSpec<'_> {
             let is_managed =
                 volume.options.get(gluster::OWNED_OPTIONS).is_some_and(|owned| owned != gluster::NOTHING_OWNED);
             let Some(name) = VolumeName::new(name.as_str()).ok().filter(|_| is_managed) else { continue };
-            if !self.spec.volumes.contains_key(&name) {
+            if !self.spec.volumes.contains_key(&name) && !self.spec.absent.storage.contains(&name) {
                 let hint = format!(
                     "to delete it, write `{name}: {{state: absent}}` below `volumes`; to keep it without bricklayer, \
                      run `gluster volume set {name} {} {}` on a node",

@@ -192,7 +192,9 @@ impl BrickPlanner<'_> {
             (None, Some(there)) => Some(self.blocked(
                 Verb::Identity,
                 format!("{path} on {node} was part of another volume (ID {there})"),
-                "use another path, or, if nothing in it is needed, delete its files and its extended attributes",
+                &format!(
+                    "use another path, or, if nothing in it is needed, run `rm -rf --one-file-system {path}` on {node}"
+                ),
             )),
             (None, None) => None,
         }

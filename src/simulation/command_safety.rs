@@ -78,7 +78,15 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
         // They only move files, and remove no brick.
         ("gluster", [_, _, "volume", "remove-brick", .., "start" | "stop"]) => Risk::Safe,
         // `corosync-cmapctl` cancels `wait_for_all`, so a node that is still running could write, too.
-        ("format-device" | "corosync-cmapctl" | "go-on-alone" | lockstep::SCRIPT_FILE, _)
+        (
+            "format-device"
+            | "delete-brick"
+            | "remove-leftovers"
+            | "corosync-cmapctl"
+            | "go-on-alone"
+            | lockstep::SCRIPT_FILE,
+            _,
+        )
         | (
             "gluster",
             [_, _, "volume", "delete" | "remove-brick" | "reset-brick" | "replace-brick", ..]

@@ -186,6 +186,7 @@ fn from_text(text: &str, folder: SpecFolder<'_>) -> (Option<Spec>, Vec<Located>)
                 let is_certain = |it: &Located| !validation::follows_from(&it.finding, &parsed.invalid);
                 findings.extend(expansion.findings.into_iter().filter(is_certain));
                 parsed.invalid.extend(expansion.invalid);
+                parsed.spec.absent.storage = expansion.removed_storage;
                 findings.extend(compose::read_all(&mut parsed.spec, &mut root, folder));
                 findings.extend(validation::check(&mut parsed, &root));
                 parsed.spec.written = WrittenText(SpecText::new(text, transport).into(), expansion.long_forms.into());

@@ -13,6 +13,7 @@ pub mod drill;
 pub mod explain;
 pub mod file_versions;
 pub mod import_report;
+mod internal_files;
 pub mod json;
 pub mod metrics;
 mod node_lists;

@@ -3,9 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::plan_overview;
 use super::plan_symbols::{difference, risk_paint, symbol};
 use super::text::{Paint, TextStyle, WrappedText, count};
+use super::{internal_files, plan_overview};
 use crate::model::secret_masking::masked;
 use crate::model::{
     Difference, Finding, LongForm, Place, Plan, PlannedStep, Risk, Run, Severity, Stdin, Step, StepId, StepState,
@@ -155,7 +155,7 @@ fn write_step(page: &mut WrappedText, step: &PlannedStep, numbers: &BTreeMap<&St
         write_difference(page, difference);
     }
     match &step.work {
-        Work::Run(run) => write_run(page, run, step.replaces.as_deref()),
+        Work::Run(run) => write_run(page, step, run),
         Work::Wait(wait) => write_wait(page, wait, &step.summary),
         Work::Blocked(_) => {}
     }
@@ -192,7 +192,7 @@ fn write_difference(page: &mut WrappedText, change: &Difference) {
     page.paragraph(BODY, BODY + 2, &difference(&format!("{}:", change.field), change));
 }
 
-fn write_run(page: &mut WrappedText, run: &Run, replaced: Option<&str>) {
+fn write_run(page: &mut WrappedText, step: &Step, run: &Run) {
     let Run { place: _, command, risk: _, impact, lane: _ } = run;
     for impact in impact {
         page.paragraph(BODY, BODY + 2, &[(Paint::Warn, "impact:"), (Paint::Plain, impact)]);
@@ -202,13 +202,17 @@ fn write_run(page: &mut WrappedText, run: &Run, replaced: Option<&str>) {
         page.paragraph(BODY + 4, BODY + 4, &[(Paint::Dim, &format!("(stdin: {})", command.stdin))]);
     }
     if let (Stdin::Text(text), true) = (&command.stdin, page.style().detail) {
-        write_text(page, replaced, text);
+        match internal_files::changes(step) {
+            Some(changes) => changes.iter().for_each(|change| write_difference(page, change)),
+            None => write_text(page, step.replaces.as_deref(), text),
+        }
     }
 }
 
 /// Writes the standard input of a command: all of it, or only the lines that differ from the text that it replaces.
 fn write_text(page: &mut WrappedText, replaced: Option<&str>, text: &str) {
-    let (before, after) = (masked(replaced.unwrap_or_default()), masked(text));
+    let [before, after] =
+        [replaced.unwrap_or_default(), text].map(|it| internal_files::without_saved_spec(&masked(it)));
     let [old, new] = [&before, &after].map(|text| text.lines().collect::<BTreeSet<&str>>());
     for line in before.lines().filter(|line| !new.contains(line)) {
         page.line(BODY + 2, &[(Paint::Dim, "- "), (Paint::Dim, line.trim_start())]);

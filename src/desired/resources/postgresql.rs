@@ -201,7 +201,7 @@ impl ResourceType for Postgresql {
 }
 
 /// The folder on each node with the configuration files of a service's PostgreSQL server.
-fn config_folder(service: &ServiceName) -> String {
+pub(crate) fn config_folder(service: &ServiceName) -> String {
     format!("/etc/bricklayer/postgresql/{service}")
 }
 

@@ -10,7 +10,7 @@ use serde::Deserialize;
 
 use super::nodes::{Addresses, Node};
 use crate::desired::format::reader::SectionReader;
-use crate::model::{BackupName, ChannelName, DomainName, FenceDeviceName, MountName, NodeName, SpecPath};
+use crate::model::{BackupName, ChannelName, DomainName, FenceDeviceName, MountName, NodeName, SpecPath, VolumeName};
 
 /// The names of the objects to remove.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -28,6 +28,8 @@ pub struct Absent {
     pub failover_domains: BTreeSet<DomainName>,
     pub backups: BTreeSet<BackupName>,
     pub notify: BTreeSet<ChannelName>,
+    /// The volumes that only keep the `storage` of a removed service.
+    pub storage: BTreeSet<VolumeName>,
 }
 
 impl Absent {
@@ -48,6 +50,7 @@ impl Absent {
             failover_domains: reader.absent_objects("failoverDomains"),
             backups: reader.absent_objects("backups"),
             notify: reader.absent_objects("notify"),
+            storage: BTreeSet::new(),
         }
     }
 
@@ -69,6 +72,7 @@ impl Absent {
             failover_domains,
             backups,
             notify,
+            storage: _,
         } = self;
         let mut paths = Vec::new();
         paths.extend(nodes.iter().map(|name| SpecPath::of(["nodes"]).at(name)));

@@ -166,8 +166,8 @@ pub enum ServiceState {
     Started,
     /// The service is stopped.
     Stopped,
-    /// The service is removed from Pacemaker, which stops it. Its data remains. Set its mounts to `absent` too, or
-    /// systemd mounts them on every node.
+    /// The service is stopped and removed. Its `storage` stays until `bricklayer apply --allow destructive` deletes
+    /// it. Set its other mounts to `absent` too, or systemd mounts them on every node.
     Absent,
 }
 

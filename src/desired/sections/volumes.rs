@@ -196,7 +196,8 @@ pub enum VolumeState {
     Started,
     /// The volume exists and is stopped.
     Stopped,
-    /// The volume is deleted. The files in its bricks remain on the nodes.
+    /// The volume is deleted. The files in its bricks remain on the nodes, unless it is the `storage` of a removed
+    /// service.
     Absent,
 }
 

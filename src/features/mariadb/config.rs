@@ -36,6 +36,15 @@ pub(super) fn control_file(service: &ServiceName) -> String {
     format!("/usr/local/lib/bricklayer/mariadb-{service}")
 }
 
+/// All that a node has for the server of a service.
+pub(in crate::features) fn paths_of(service: &ServiceName) -> [String; 3] {
+    [
+        format!("/etc/systemd/system/{}.service", unit_name(service)),
+        control_file(service),
+        format!("{FOLDERS}/{service}"),
+    ]
+}
+
 pub(super) fn files(spec: &Spec, service: &ServiceName, server: &Mariadb) -> ProgramFiles {
     let control = control_file(service);
     let unit = include_str!("mariadb.service").replace("@CONTROL@", &control).replace("@SERVICE@", service.as_str());

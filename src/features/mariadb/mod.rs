@@ -27,6 +27,8 @@ use crate::report::roles::Problems;
 use crate::tools::node::installation::Installation;
 use state::MariadbServer;
 
+pub(super) use config::paths_of;
+
 pub(super) const INSTALLATION: Installation = Installation {
     purpose: "run [MariaDB](mariadb.md)",
     units: &["bricklayer-mariadb-*"],

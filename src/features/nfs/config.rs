@@ -5,12 +5,13 @@ use std::net::{IpAddr, Ipv6Addr};
 
 use sha2::{Digest, Sha256};
 
+use crate::desired::generated_files::SingleServer;
 use crate::desired::resources::files::{OnChange, ProgramFile, ProgramFiles, generated};
 use crate::desired::resources::nfs::{CHECK_FILE, NOBODY, Nfs, NfsExport, UNIT};
 use crate::desired::resources::nfs_client::NfsClient;
 use crate::desired::rules::services::ServiceResource;
-use crate::desired::{Cidr, Spec};
-use crate::model::{AbsPath, ShareName, SharePath};
+use crate::desired::{Cidr, Resource, Spec};
+use crate::model::{AbsPath, ServiceName, ShareName, SharePath};
 use crate::tools::node::runtime::launcher;
 
 const FOLDER: &str = "/etc/bricklayer/nfs";
@@ -45,6 +46,14 @@ pub(super) fn files(spec: &Spec, entry: &ServiceResource<'_>, nfs: &Nfs) -> Prog
         (ADDRESSES_FILE.to_owned(), ProgramFile::of_text(addresses, OnChange::Nothing)),
         (CHECK_FILE.to_owned(), ProgramFile::of_script(launcher!("nfs"))),
     ])
+}
+
+pub(in crate::features) fn single_server(spec: &Spec, service: &ServiceName) -> SingleServer {
+    SingleServer {
+        is_resource: |it| matches!(it, Resource::Nfs(_)),
+        owner: (format!("{FOLDER}/ganesha.conf"), format!("Server_Owner = \"{service}.{}\";", spec.cluster)),
+        paths: vec![format!("/etc/systemd/system/{UNIT}.service"), CHECK_FILE.to_owned(), FOLDER.to_owned()],
+    }
 }
 
 /// File handles contain this id, so it must never change. Ganesha keeps 0 for the root.

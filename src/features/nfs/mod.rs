@@ -19,6 +19,8 @@ use crate::plan::planner::{Assessment, Planner};
 use crate::tools::node::installation::Installation;
 use crate::tools::node::runtime::Runtime;
 
+pub(super) use config::single_server;
+
 pub(super) const INSTALLATION: Installation = Installation {
     purpose: "run the [NFS server](nfs.md)",
     units: &["bricklayer-nfs.service"],

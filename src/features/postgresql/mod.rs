@@ -16,8 +16,9 @@ mod upgrade;
 
 use crate::desired::Spec;
 use crate::desired::database::DatabaseFiles;
+use crate::desired::resources::postgresql::config_folder;
 use crate::desired::roles::{Daemons, SpecRules};
-use crate::model::{Condition, Findings, NodeName, Step};
+use crate::model::{Condition, Findings, NodeName, ServiceName, Step};
 use crate::observed::PlanContext;
 use crate::observed::failover::takeover::{Gaps, Takeover};
 use crate::observed::roles::TakeoverCheck;
@@ -97,4 +98,14 @@ impl Notices for Servers {
             .chain(of_backups)
             .collect()
     }
+}
+
+/// The logs of a service's server on Debian and on Red Hat.
+pub(super) fn logs_of(service: &ServiceName) -> [String; 2] {
+    ["/var/log/postgresql", "/var/lib/pgsql"].map(|folder| format!("{folder}/{service}.log"))
+}
+
+/// All other files that a node has for that server. The state of an upgrade stays as long as the data.
+pub(super) fn paths_of(service: &ServiceName, with_data: bool) -> impl Iterator<Item = String> {
+    with_data.then(|| upgrade::program::state_folder(service)).into_iter().chain([config_folder(service)])
 }

@@ -8,10 +8,11 @@ use sha2::{Digest, Sha256};
 
 use super::settings::{self, Settings, lines};
 use super::shares::{self, STATE, is_private, users};
-use crate::desired::Spec;
+use crate::desired::generated_files::SingleServer;
 use crate::desired::resources::files::{OnChange, ProgramFile, ProgramFiles, generated};
-use crate::desired::resources::samba::{PREPARE_FILE, Samba, SambaShare, UNIT};
+use crate::desired::resources::samba::{CHECK_FILE, PREPARE_FILE, Samba, SambaShare, UNIT};
 use crate::desired::rules::services::ServiceResource;
+use crate::desired::{Resource, Spec};
 use crate::model::{AbsPath, AccountName, ServiceName};
 use crate::tools::node::runtime::launcher;
 
@@ -47,6 +48,15 @@ pub(super) fn files(spec: &Spec, entry: &ServiceResource<'_>, samba: &Samba) -> 
     generated(texts.chain(passwords).chain([(PREPARE_FILE.to_owned(), ProgramFile::of_script(launcher!("samba")))]))
 }
 
+pub(in crate::features) fn single_server(service: &ServiceName) -> SingleServer {
+    let unit = format!("/etc/systemd/system/{UNIT}.service");
+    SingleServer {
+        is_resource: |it| matches!(it, Resource::Samba(_)),
+        owner: (format!("{FOLDER}/objects"), sid(service)),
+        paths: vec![unit, PREPARE_FILE.to_owned(), CHECK_FILE.to_owned(), FOLDER.to_owned()],
+    }
+}
+
 /// The mount with the passwords: the first one of the service that has a share.
 fn store<'a>(spec: &'a Spec, entry: &ServiceResource<'a>, samba: &Samba) -> Option<&'a AbsPath> {
     let mount_of = |share: &SambaShare| entry.mount_with(spec, &share.path.plain_part()?);
@@ -69,13 +79,17 @@ fn global(service: &ServiceName, samba: &Samba) -> String {
     )
 }
 
-fn objects(service: &ServiceName, samba: &Samba) -> String {
+fn sid(service: &ServiceName) -> String {
     let digest = Sha256::digest(service.as_str());
     let [a, b, c] = [0, 1, 2].map(|index| u32::from_be_bytes(digest.as_chunks().0[index]));
+    format!("sid S-1-5-21-{a}-{b}-{c}\n")
+}
+
+fn objects(service: &ServiceName, samba: &Samba) -> String {
     let users = samba.users.keys().map(|name| format!("user {name}\n"));
     let common = samba.shares.iter().filter(|(name, share)| !is_private(name, share));
     let shares = common.map(|(_, share)| format!("directory {} {}\n", share.path, group(samba)));
-    std::iter::once(format!("sid S-1-5-21-{a}-{b}-{c}\n")).chain(users).chain(shares).collect()
+    std::iter::once(sid(service)).chain(users).chain(shares).collect()
 }
 
 /// A service without an address is reached at that of the service that it follows.

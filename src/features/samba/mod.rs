@@ -24,6 +24,8 @@ use crate::plan::planner::{Assessment, Planner};
 use crate::tools::node::installation::{Installation, OwnFile};
 use crate::tools::node::runtime::{Runtime, launcher};
 
+pub(super) use config::single_server;
+
 pub(super) const INSTALLATION: Installation = Installation {
     purpose: "run [Samba](samba.md)",
     units: &["bricklayer-samba.service", "bricklayer-samba-sync.service"],

@@ -174,7 +174,7 @@ impl Cluster {
     }
 
     /// The cluster follows the clock only during a run, so that real time cannot change the result of a seed.
-    fn reconcile_with(&self, allow: &Allow, request: Option<Request>, limit: Duration, faults: Schedule) -> Report {
+    pub fn reconcile_with(&self, allow: &Allow, request: Option<Request>, limit: Duration, faults: Schedule) -> Report {
         let (spec, world) = (&self.spec, self.sim.world().clone());
         let options = ApplyOptions { spec, allow, owner: "first", limit, request, approval: None };
         with_paused_clock(async {

@@ -28,6 +28,7 @@ pub(super) mod power;
 mod programs;
 mod promise;
 mod removal;
+mod removed_services;
 mod retire;
 mod secrets;
 mod service_changes;

@@ -36,6 +36,9 @@ impl Expansion {
                         if is_removed { ("state", at.word("absent")) } else { (source.key.0, at.word(source.key.1)) };
                     let (name, mut backup) = (format!("{name}-{}", source.suffix), at.map([own]));
                     let shown = backup.clone();
+                    if is_removed && BackupName::new(&*name).is_err() {
+                        continue;
+                    }
                     if BackupName::new(&*name).is_err() || generated.contains_key(&name) {
                         self.refuse_name((&entry.key, at), &name, &service.key, generated.get(&name));
                         continue;
@@ -130,7 +133,14 @@ fn sources(root: &YamlMap, entry: &YamlEntry) -> Vec<BackupSource> {
     let of_service = BackupSource { suffix: name.clone(), key: ("service", name.clone()), is_database };
     match (&mounts[..], is_database) {
         ([], _) if !is_absent(&entry.value) => return Vec::new(),
-        ([], _) | ([_], false) => return vec![of_service],
+        // The entry no longer shows whether the service had both a database and other files.
+        ([], _) => {
+            let suffix = format!("{name}-files");
+            let is_free = root.get("services").is_none_or(|all| all.value.get(&suffix).is_none());
+            let of_files = BackupSource { suffix, key: ("volume", name.clone()), is_database: false };
+            return [of_service].into_iter().chain(is_free.then_some(of_files)).collect();
+        }
+        ([_], false) => return vec![of_service],
         _ => {}
     }
     let has_files = |it: &Resource| !matches!(it, Resource::Ip(_) | Resource::Mount(_)) && !is_server(it);

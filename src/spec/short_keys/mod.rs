@@ -6,11 +6,13 @@
 mod backups;
 mod storage;
 
+use std::collections::BTreeSet;
+
 use serde::de::DeserializeOwned;
 
 use super::yaml_deserializer::{self, ValueError};
 use super::yaml_tree::{YamlEntry, YamlMap, YamlNode, YamlValue};
-use crate::model::{Finding, Located, LongForm, Position, Severity, SpecPath, SubjectKind};
+use crate::model::{Finding, Located, LongForm, Position, Severity, SpecPath, SubjectKind, VolumeName};
 
 #[derive(Default)]
 pub(super) struct Expansion {
@@ -18,6 +20,7 @@ pub(super) struct Expansion {
     /// The objects that are incomplete because of these errors.
     pub invalid: Vec<SpecPath>,
     pub long_forms: Vec<LongForm>,
+    pub removed_storage: BTreeSet<VolumeName>,
 }
 
 pub(super) fn expand(root: &mut YamlNode) -> Expansion {

@@ -58,6 +58,11 @@ impl Expansion {
         self.add_object(root, (SubjectKind::Volume, name), at, volume, None);
 
         let is_removed = root.get("services").and_then(|it| it.value.get(service)).is_some_and(is_absent);
+        // A volume with another `state` is one that the user keeps.
+        let volume = root.get("volumes").and_then(|it| it.value.get(name));
+        if is_removed && volume.is_none_or(|it| it.get("state").is_none() || is_absent(it)) {
+            self.removed_storage.extend(VolumeName::new(name).ok());
+        }
         let mount = [("volume", at.word(name)), ("image", image)];
         let state = is_removed.then(|| ("state", at.word("absent")));
         let defaults = [("path", at.word(format!("/srv/{name}")))].into_iter().chain(state);

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::super::{node_lists, plan_symbols};
+use super::super::{internal_files, node_lists, plan_symbols};
 use super::cib;
 use super::line::OverviewLine;
 use super::sections::{self, OverviewSection};
@@ -146,6 +146,9 @@ fn step_line(step: &Step, place: &Place, group: OverviewSection) -> OverviewLine
 /// such as `pg_hba.conf`, these are the removed and the added lines.
 fn file_changes(step: &Step, old: &str) -> Vec<Difference> {
     let settings: Vec<Difference> = step.why.iter().filter(|change| change.kind != FieldKind::State).cloned().collect();
+    if let Some(changes) = internal_files::changes(step).filter(|_| settings.is_empty()) {
+        return changes;
+    }
     if settings.is_empty()
         && step.subject.name.starts_with("/etc/bricklayer/")
         && let Work::Run(run) = &step.work

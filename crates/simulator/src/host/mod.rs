@@ -5,6 +5,7 @@ pub(crate) mod files;
 pub(crate) mod findmnt;
 pub(crate) mod ip;
 pub(crate) mod lease;
+pub(crate) mod leftovers;
 pub(crate) mod lifecycle;
 pub(crate) mod logs;
 pub(crate) mod maintenance;

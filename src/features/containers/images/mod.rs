@@ -3,7 +3,7 @@
 mod commands;
 pub(super) mod planner;
 pub(crate) mod state;
-pub(super) mod wanted;
+pub(crate) mod wanted;
 
 /// It has an image while that is copied between two nodes.
 pub(super) const COPIES: &str = "/var/lib/containers/bricklayer-copies";

@@ -20,6 +20,11 @@ fn tag(text: &str) -> String {
     hash(text)[..16].to_owned()
 }
 
+/// All images of the service's application have a name in this repository.
+pub(crate) fn application_repository(service: &ServiceName) -> String {
+    format!("localhost/bricklayer/compose/{}", tag(service.as_str()))
+}
+
 impl<'a> WantedImage<'a> {
     /// Containers with the same `source` share one image, even if its tag moves.
     pub(crate) fn of_application(service: &ServiceName, compose: &'a Compose, source: &'a str) -> Self {
@@ -27,7 +32,7 @@ impl<'a> WantedImage<'a> {
         let name = match &compose.short_form {
             // A new name would pull the tag again, which may have moved.
             Some(container) => format!("localhost/bricklayer/{}:{}", container.name, tag(source)),
-            None => format!("localhost/bricklayer/compose/{}:{version}", tag(service.as_str())),
+            None => format!("{}:{version}", application_repository(service)),
         };
         Self { source, name, login: compose.login.as_ref() }
     }

@@ -6,5 +6,5 @@ mod obstacles;
 mod placement;
 pub(super) mod planner;
 pub(super) mod platform;
-mod program;
+pub(super) mod program;
 pub(super) mod status;

@@ -33,7 +33,7 @@ const CONVERT: Script = script!(
 /// The checks connect to every database, and list all files.
 const CHECK_DEADLINE: Duration = Duration::from_secs(120);
 
-pub(super) fn state_folder(service: &ServiceName) -> String {
+pub(in crate::features::postgresql) fn state_folder(service: &ServiceName) -> String {
     format!("/var/lib/bricklayer/upgrade/{service}")
 }
 

@@ -3,6 +3,7 @@
 mod docker;
 mod folders;
 mod machines;
+mod removal;
 mod undo;
 
 use std::collections::BTreeSet;
