@@ -5,13 +5,16 @@ use std::time::Duration;
 use super::record::StorageRecord;
 use super::storage::{absent_services, stays};
 use crate::desired::MountState;
+use crate::desired::resources::compose::unit_name;
 use crate::desired::rules::services::all_resources;
+use crate::features::containers::compose;
 use crate::features::containers::images::wanted::application_repository;
 use crate::features::{mariadb, nfs, postgresql, samba};
 use crate::model::{
     Command, Difference, NodeName, Output, Program, Query, ReadError, Script, ServiceName, human_size, script,
 };
 use crate::observed::PlanContext;
+use crate::tools::node::installation::UNITS;
 use crate::tools::pacemaker::Cib;
 use crate::tools::xml::Element;
 use crate::tools::{field, node, rows, succeeded};
@@ -37,7 +40,7 @@ impl Leftovers {
         record: Option<&StorageRecord>,
     ) -> Option<Self> {
         let mut candidates: Vec<(&str, String)> = Vec::new();
-        candidates.extend(mariadb::paths_of(service).map(|it| ("file", it)));
+        let mut generated = Vec::from(mariadb::paths_of(service));
         candidates.extend(postgresql::logs_of(service).map(|it| ("log", it)));
         candidates.extend(postgresql::paths_of(service, record.is_some()).map(|it| ("file", it)));
         for server in [samba::single_server(service), nfs::single_server(cx.spec, service)] {
@@ -45,9 +48,11 @@ impl Leftovers {
             let is_own = is_own.known().and_then(Option::as_ref).is_some_and(|text| text.contains(&server.owner.1));
             let mut users = all_resources(cx.spec).filter(|it| (server.is_resource)(it.resource));
             if is_own && !users.any(|it| cx.spec.eligible_nodes(it.service).contains(&node)) {
-                candidates.extend(server.paths.into_iter().map(|it| ("file", it)));
+                generated.extend(server.paths);
             }
         }
+        let files = traces_of_files(service, &generated).into_iter().chain(generated);
+        candidates.extend(files.map(|it| ("file", it)));
         candidates.extend(record.into_iter().flat_map(|it| of_storage(cx, service, it)));
         let arguments = [service.to_string(), application_repository(service)].into_iter();
         let arguments = arguments.chain(candidates.into_iter().map(|(kind, path)| format!("{kind}:{path}")));
@@ -76,10 +81,11 @@ impl Leftovers {
         self.items.is_empty()
     }
 
-    /// What a plan lists.
+    /// What a plan lists. It omits what the next boot would delete anyway.
     pub(super) fn differences(&self) -> Vec<Difference> {
         let of_kinds = |kinds: &[&str]| {
-            let items = self.items.iter().filter(|(kind, _)| kinds.contains(&kind.as_str()));
+            let items =
+                self.items.iter().filter(|(kind, name)| kinds.contains(&kind.as_str()) && !name.starts_with("/run/"));
             items.map(|(_, name)| name.as_str()).collect::<Vec<_>>().join(", ")
         };
         let lists = [
@@ -99,6 +105,21 @@ impl Leftovers {
         let arguments = self.items.iter().map(|(kind, name)| format!("{kind}:{name}"));
         Command::changes(Program::Script(REMOVE), arguments).within(Duration::from_secs(1800))
     }
+}
+
+/// What writing the `generated` files, and starting their units, has left. `containers` deletes those of an application.
+fn traces_of_files(service: &ServiceName, generated: &[String]) -> Vec<String> {
+    let of_application = [compose::settings::path(service), format!("{UNITS}{}.service", unit_name(service))];
+    let mut traces = Vec::new();
+    for path in generated.iter().chain(&of_application) {
+        traces.push(format!("/var/backups/bricklayer{path}"));
+        traces.extend(path.strip_prefix(UNITS).map(|unit| format!("/run/systemd/system/{unit}.d")));
+    }
+    for kind in ["compose", "mariadb", "nfs", "samba"] {
+        let note = |action| format!("/run/bricklayer/changed/{service}-{kind}.{action}");
+        traces.extend(["nothing", "reload", "restart"].map(note));
+    }
+    traces
 }
 
 /// The network `a_b_c` can be `b_c` of service `a`, or `c` of service `a_b`.
@@ -122,6 +143,10 @@ fn of_storage(cx: &PlanContext<'_>, volume: &ServiceName, record: &StorageRecord
         [below_image, format!("/run/bricklayer/lockstep-{volume}"), format!("/var/lib/bricklayer/lockstep/{volume}")];
     all.extend(state.map(|it| ("file", it)));
     all.push(("file", format!("/run/bricklayer-lockstep-{volume}.version")));
+    let of_gluster =
+        ["/run/gluster/shd", "/run/gluster/vols", "/var/log/glusterfs/gfproxy", "/var/log/glusterfs/snaps"];
+    all.extend(of_gluster.map(|folder| ("file", format!("{folder}/{volume}"))));
+    all.push(("attribute", format!("healgate-{volume}")));
     let mut mounted = cx.spec.mounts.values().filter(|it| it.state == MountState::Mounted);
     if !mounted.any(|it| record.mount.contains(&it.path)) {
         // A path of the user's choice can be older than the service.

@@ -86,7 +86,7 @@ fn a_removed_service_keeps_its_data_until_a_run_allows_the_deletion() {
         let before = bricks(&cluster);
         cluster.set_spec(&spec(&format!("{OTHER}{removed}")));
         assert_shows(&full_plan(&cluster, false), &["delete /data1/wiki (1.0 GiB) on node01, node02 [destructive]"]);
-        converge(&cluster, &[]);
+        converge(&cluster, &[Risk::Disruptive]);
         assert_eq!(bricks(&cluster), before);
         let status = cluster.status_text();
         assert_shows(
@@ -118,7 +118,7 @@ fn each_kind_of_service_leaves_nothing_also_as_the_last_one_or_on_a_device() {
         let others = if index % 2 == 0 { "services:\n" } else { OTHER };
         let mut cluster = Cluster::deployed(&spec(&format!("{others}{}", wiki(resource))));
         cluster.set_spec(&spec(&format!("{others}{BARE}")));
-        converge(&cluster, &[Risk::Destructive]);
+        converge(&cluster, &[Risk::Disruptive, Risk::Destructive]);
         assert_gone(&cluster);
         cluster.set_spec(&spec(&format!("{others}{}", wiki(resource))));
         converge(&cluster, &[]);
@@ -127,7 +127,7 @@ fn each_kind_of_service_leaves_nothing_also_as_the_last_one_or_on_a_device() {
         |wiki: &str| spec(&format!("services:\n  zoo: {{storage: 512MiB}}\n{wiki}")).replace("/data1", "/dev/vdb");
     let mut cluster = Cluster::deployed(&on_device("  wiki: {storage: 512MiB}\n"));
     cluster.set_spec(&on_device(BARE));
-    converge(&cluster, &[Risk::Destructive]);
+    converge(&cluster, &[Risk::Disruptive, Risk::Destructive]);
     assert!(cluster.sim.world().volume("wiki").is_none());
     assert_eq!(cluster.status().health, Health::Healthy, "{}", cluster.status_text());
 }
@@ -138,7 +138,7 @@ fn data_stays_if_the_spec_omits_the_service_or_keeps_or_reuses_its_volume() {
     let mount = "mounts: {wiki: {volume: wiki, path: /srv/wiki, image: {size: 1GiB}}}\n";
     let mut kept = deployed();
     kept.set_spec(&spec(&format!("{OTHER}{BARE}")));
-    converge(&kept, &[]);
+    converge(&kept, &[Risk::Disruptive]);
     for text in [
         OTHER.to_owned(),
         format!("{OTHER}{BARE}{}", volume.replace("STATE", "")),
@@ -165,7 +165,7 @@ fn a_removal_waits_for_a_lost_node_and_a_new_service_never_gets_an_old_brick() {
     assert!(bricks(&cluster)[0].is_some() && cluster.file("node01", "/var/lib/bricklayer/removed/wiki").is_some());
     cluster.sim.world().boot(&node("node02"));
     cluster.pass(180);
-    converge(&cluster, &[]);
+    converge(&cluster, &[Risk::Disruptive]);
 
     let old = cluster.change_node("node02", |it| it.directory("/data1/wiki").cloned()).unwrap();
     let record = cluster.file("node02", "/var/lib/bricklayer/removed/wiki").unwrap();
@@ -194,7 +194,7 @@ fn a_removal_converges_after_faults() {
         let mut cluster = deployed();
         cluster.set_spec(&spec(&format!("{OTHER}{BARE}")));
         let cut = Fault::PowerCut { node: node(NODES[usize::from(seed % 2 == 0)]), for_ms: 60_000 };
-        cluster.reconcile(None, Duration::from_secs(2 + 3 * seed), Schedule::none().and(150 + 200 * seed, cut));
+        _ = cluster.reconcile(None, Duration::from_secs(2 + 3 * seed), Schedule::none().and(150 + 200 * seed, cut));
         cluster.pass(300);
         cluster.converge();
         assert_gone(&cluster);
@@ -225,7 +225,6 @@ backups: {nightly: {services: all, password: {file: ./backup}, repository: {dire
     {
         cluster.set_spec(&spec(&format!("services:\n{services}")));
         for text in [full_plan(&cluster, false), full_plan(&cluster, true)] {
-            println!("{text}");
             assert_shows(&text, &[line]);
             let is_json = |it: &&str| ["{\"", "[\"", "\": ", "&quot;:"].iter().any(|mark| it.contains(mark));
             assert_eq!(text.lines().filter(is_json).collect::<Vec<_>>(), [""; 0], "{services}");

@@ -29,6 +29,11 @@ for item; do
   kind=${item%%:*} path=${item#*:}
   case $kind in
     file) if [ -e "$path" ]; then print file "$path"; fi ;;
+    attribute)
+      if attrd_updater --query --name "$path" --node "$(crm_node --name)" 2>/dev/null | grep -q 'value="[^"]'; then
+        print attribute "$path"
+      fi
+      ;;
     log)
       for file in "$path" "$path".[0-9] "$path".[0-9][0-9] "$path".[0-9].gz "$path".[0-9][0-9].gz; do
         if [ -f "$file" ]; then print log "$file"; fi
@@ -36,7 +41,7 @@ for item; do
       ;;
     folder | immutable)
       # The table of mounts answers also while a volume hangs. An image is unmounted before this is removed.
-      if grep -q "^/dev/[^ ]*$service $path " /proc/mounts; then
+      if grep -qF "/dev/bricklayer/$service $path " /proc/mounts; then
         print "$kind" "$path"
       elif ! grep -qF " $path " /proc/mounts && [ ! -L "$path" ] && [ -d "$path" ] &&
         [ -z "$(find "$path" -mindepth 1 -print -quit)" ]; then

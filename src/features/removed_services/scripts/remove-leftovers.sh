@@ -34,6 +34,7 @@ for item; do
     container:*) podman rm --ignore -- "$name" ;;
     network:*) if podman network exists "$name"; then podman network rm -- "$name"; fi ;;
     image:*) remove_image "$name" ;;
+    attribute:*) attrd_updater --delete --name "$name" ;;
     log:*) rm -f -- "$name" ;;
     file:*.service)
       rm -f -- "$name"

@@ -55,14 +55,14 @@ fn on_debian_12_a_removed_shop_leaves_no_trace_and_its_name_works_again() {
     deploy();
     let saved = BTreeSet::from_iter(shop.order());
     set_shop("  shop: {state: absent}\n");
-    guide.run("apply").exits(0);
+    guide.run("apply --allow disruptive").exits(0);
     guide.run("status").prints("shop still takes 1.0 GiB on node01").prints("apply --allow destructive");
     deploy();
     shop.assert_has(&saved);
 
     set_shop("  shop: {state: absent}\n");
     guide.run("plan").exits(2).prints("delete /glvol00/shop (1.0 GiB)").prints("bricklayer-shop_back");
-    guide.run("apply --allow destructive").exits(0);
+    guide.run("apply --allow disruptive,destructive").exits(0);
     assert_eq!(inventory().symmetric_difference(&before).collect::<Vec<_>>(), [""; 0]);
     guide.run("plan").exits(0);
 
