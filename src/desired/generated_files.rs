@@ -24,8 +24,8 @@ impl ServiceResource<'_> {
 /// The files of a server that a node has only once.
 pub(crate) struct SingleServer {
     pub(crate) is_resource: fn(&super::Resource) -> bool,
-    /// A file, and the text in it that names the service.
+    /// A file, and the text in it that shows the service to be its owner.
     pub(crate) owner: (String, String),
-    /// The folder of that file is last.
+    /// The unit is first, and the folder of that file is last.
     pub(crate) paths: Vec<String>,
 }

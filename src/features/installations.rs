@@ -7,7 +7,8 @@ use std::sync::LazyLock;
 
 use super::{
     backups, containers, controls, dependencies, directories, file_history, images, lockstep, mariadb, nfs, notify,
-    package_scratch, postgresql, program_files, proxy, rehearsal, removed_services, samba, supervisor, tls, verify, watchdog,
+    package_scratch, postgresql, program_files, proxy, rehearsal, removed_services, samba, supervisor, tls, verify,
+    watchdog,
 };
 use crate::drill;
 use crate::tools::corosync::join_unit;

@@ -24,7 +24,7 @@ use crate::tools::node::installation::{Installation, OwnFile};
 use crate::tools::node::runtime::launcher;
 
 pub(super) use certificates::names_of_cluster;
-pub(super) use settings::FOLDER;
+pub(super) use settings::{FOLDER, single_server};
 
 pub(super) const INSTALLATION: Installation = Installation {
     purpose: "run the [proxy for HTTPS](https.md)",

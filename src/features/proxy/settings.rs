@@ -5,9 +5,10 @@ use std::net::IpAddr;
 
 use super::{backends, sites};
 use crate::desired::Spec;
+use crate::desired::generated_files::SingleServer;
 use crate::desired::resources::Proxy;
 use crate::desired::resources::files::{OnChange, ProgramFile, ProgramFiles, generated};
-use crate::desired::resources::proxy::{CertificateSource, PORTS};
+use crate::desired::resources::proxy::{CertificateSource, PORTS, PROGRAM};
 use crate::desired::rules::services::ServiceResource;
 use crate::desired::{Mount, Resource};
 use crate::features::tls;
@@ -42,6 +43,15 @@ pub(super) fn files(spec: &Spec, entry: &ServiceResource<'_>, proxy: &Proxy) -> 
         (UNIT_FILE.to_owned(), ProgramFile::of_text(include_str!("proxy.service"), OnChange::Nothing)),
         (FILE.to_owned(), ProgramFile::of_text(text(spec, entry, proxy), OnChange::Reload)),
     ]))
+}
+
+/// A cluster has only one proxy, so any settings that no service uses are those of a removed one.
+pub(in crate::features) fn single_server() -> SingleServer {
+    SingleServer {
+        is_resource: |it| matches!(it, Resource::Proxy(_)),
+        owner: (FILE.to_owned(), String::new()),
+        paths: [UNIT_FILE, PROGRAM, FOLDER].map(str::to_owned).into(),
+    }
 }
 
 pub(super) fn text(spec: &Spec, entry: &ServiceResource<'_>, proxy: &Proxy) -> String {

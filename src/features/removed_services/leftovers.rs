@@ -9,7 +9,7 @@ use crate::desired::resources::compose::unit_name;
 use crate::desired::rules::services::all_resources;
 use crate::features::containers::compose;
 use crate::features::containers::images::wanted::application_repository;
-use crate::features::{mariadb, nfs, postgresql, samba};
+use crate::features::{mariadb, nfs, postgresql, proxy, samba};
 use crate::model::{
     Command, Difference, NodeName, Output, Program, Query, ReadError, Script, ServiceName, human_size, script,
 };
@@ -39,15 +39,21 @@ impl Leftovers {
         (service, node): (&ServiceName, &NodeName),
         record: Option<&StorageRecord>,
     ) -> Option<Self> {
+        let is_removed = |id: &str| absent_services(cx.spec).any(|it| it.as_str() == id && !stays(cib, it));
+        let groups = cib.configuration.child("resources").into_iter().flat_map(|it| &it.children);
+        let kept: Vec<&Element> = groups.filter(|it| !is_removed(it.id())).collect();
         let mut candidates: Vec<(&str, String)> = Vec::new();
         let mut generated = Vec::from(mariadb::paths_of(service));
         candidates.extend(postgresql::logs_of(service).map(|it| ("log", it)));
         candidates.extend(postgresql::paths_of(service, record.is_some()).map(|it| ("file", it)));
-        for server in [samba::single_server(service), nfs::single_server(cx.spec, service)] {
+        for server in [samba::single_server(service), nfs::single_server(cx.spec, service), proxy::single_server()] {
             let is_own = cx.query(node, &node::text_of(&server.owner.0));
             let is_own = is_own.known().and_then(Option::as_ref).is_some_and(|text| text.contains(&server.owner.1));
             let mut users = all_resources(cx.spec).filter(|it| (server.is_resource)(it.resource));
-            if is_own && !users.any(|it| cx.spec.eligible_nodes(it.service).contains(&node)) {
+            if is_own
+                && !has_unit(&kept, &server.paths[0])
+                && !users.any(|it| cx.spec.eligible_nodes(it.service).contains(&node))
+            {
                 generated.extend(server.paths);
             }
         }
@@ -59,10 +65,8 @@ impl Leftovers {
         let query = Query { command: Command::reads(Program::Script(QUERY), arguments), read: Self::read };
         let mut found = cx.query(node, &query).known()?.clone();
 
-        let is_removed = |id: &&str| absent_services(cx.spec).any(|it| it.as_str() == *id && !stays(cib, it));
-        let groups = cib.configuration.child("resources").into_iter().flat_map(|it| &it.children).map(Element::id);
-        let others: Vec<&str> =
-            cx.spec.services.keys().map(ServiceName::as_str).chain(groups).filter(|it| !is_removed(it)).collect();
+        let services = cx.spec.present_services().map(|(name, _)| name.as_str());
+        let others: Vec<&str> = services.chain(kept.iter().map(|it| it.id())).collect();
         found.items.retain(|(kind, name)| kind != "network" || !others.iter().any(|other| is_network_of(other, name)));
         Some(found)
     }
@@ -107,6 +111,13 @@ impl Leftovers {
     }
 }
 
+/// Whether one of these groups or resources in the CIB has the unit at `path`.
+fn has_unit(groups: &[&Element], path: &str) -> bool {
+    let name = path.trim_start_matches(UNITS).trim_end_matches(".service");
+    let mut resources = groups.iter().flat_map(|group| group.children.iter().chain([*group]));
+    resources.any(|it| it.get("type").is_some_and(|unit| unit.trim_end_matches(".service") == name))
+}
+
 /// What writing the `generated` files, and starting their units, has left. `containers` deletes those of an application.
 fn traces_of_files(service: &ServiceName, generated: &[String]) -> Vec<String> {
     let of_application = [compose::settings::path(service), format!("{UNITS}{}.service", unit_name(service))];
@@ -115,7 +126,7 @@ fn traces_of_files(service: &ServiceName, generated: &[String]) -> Vec<String> {
         traces.push(format!("/var/backups/bricklayer{path}"));
         traces.extend(path.strip_prefix(UNITS).map(|unit| format!("/run/systemd/system/{unit}.d")));
     }
-    for kind in ["compose", "mariadb", "nfs", "samba"] {
+    for kind in ["compose", "mariadb", "nfs", "proxy", "samba"] {
         let note = |action| format!("/run/bricklayer/changed/{service}-{kind}.{action}");
         traces.extend(["nothing", "reload", "restart"].map(note));
     }

@@ -12,7 +12,7 @@ use crate::transport::simulated::{Fault, Schedule};
 use crate::view::{TextStyle, plan_text};
 
 const NODES: [&str; 2] = ["node01", "node02"];
-const OTHER: &str = "services:\n  other: {storage: 1GiB}\n";
+const OTHER: &str = "services:\n  other: {storage: 512MiB}\n";
 const BARE: &str = "  wiki: {state: absent}\n";
 const SHARE: &str = "samba: {users: {ann: {password: {file: ./ann}}}, shares: {a: {path: /srv/wiki/a, write: [ann]}}}";
 const SERVERS: [&str; 4] = [
@@ -28,7 +28,7 @@ fn spec(services: &str) -> String {
 }
 
 fn wiki(resource: &str) -> String {
-    format!("  wiki: {{storage: 1GiB, resources: [{{ip: {{address: 192.168.7.83/24}}}}, {{{resource}}}]}}\n")
+    format!("  wiki: {{storage: 1GiB, resources: [{{{resource}}}, {{ip: {{address: 192.168.7.83/24}}}}]}}\n")
 }
 
 fn with_absent(service: &str) -> String {
@@ -116,6 +116,9 @@ fn each_kind_of_service_leaves_nothing_also_as_the_last_one_or_on_a_device() {
     let compose = format!("compose: {}/compose.yaml", folder.path().display());
     for (index, resource) in SERVERS.into_iter().chain([&*compose]).enumerate() {
         let others = if index % 2 == 0 { "services:\n" } else { OTHER };
+        // An application publishes its ports on an earlier address.
+        let wiki =
+            |it: &str| if it == compose { format!("  wiki: {{storage: 1GiB, resources: [{it}]}}\n") } else { wiki(it) };
         let mut cluster = Cluster::deployed(&spec(&format!("{others}{}", wiki(resource))));
         cluster.set_spec(&spec(&format!("{others}{BARE}")));
         converge(&cluster, &[Risk::Disruptive, Risk::Destructive]);
@@ -158,8 +161,10 @@ fn a_removal_waits_for_a_lost_node_and_a_new_service_never_gets_an_old_brick() {
     let mut cluster = deployed();
     let before = bricks(&cluster);
     cluster.sim.world().cut_power(&node("node02"), None);
-    cluster.pass(120);
-    cluster.sim.world().cut_power(&node("node02"), None);
+    for _ in 0..120 {
+        cluster.pass(1);
+        cluster.sim.world().cancel_boot(&node("node02"));
+    }
     cluster.set_spec(&spec(&format!("{OTHER}{BARE}")));
     assert_eq!(cluster.apply().verdict, Verdict::Blocked);
     assert!(bricks(&cluster)[0].is_some() && cluster.file("node01", "/var/lib/bricklayer/removed/wiki").is_some());
@@ -210,6 +215,7 @@ backups: {nightly: {services: all, password: {file: ./backup}, repository: {dire
     let compose =
         format!("  app: {{storage: 512MiB, resources: [compose: {}/compose.yaml]}}\n", folder.path().display());
     let mut cluster = Cluster::deployed(&spec(&format!("services:\n{}{REST}", wiki(SHARE))));
+    cluster.change_nodes(|node| node.grow_disks(8 << 20));
     let with_bob = SHARE.replace("users: {", "users: {bob: {password: {file: ./bob}}, ").replace("[ann]", "[ann, bob]");
     let server = |it: &str| format!("{}{}{REST}", wiki(SHARE), wiki(it).replace("wiki", "new").replace(".83", ".84"));
     let edits = [
