@@ -1,9 +1,9 @@
 //! The steps of a removal, in their order: record the storage, delete the volume, the leftovers, and last the bricks.
 
+use super::commands;
 use super::record::StorageRecord;
-use super::state::{BrickRemains, NodeRemains, RemovedService, is_deleted};
+use super::state::{BrickRemains, RemainsOnNode, RemovedService, is_deleted, kept};
 use super::storage::recorded;
-use super::{commands, kept};
 use crate::desired::{conditions, subjects};
 use crate::model::{
     AbsPath, Cause, Condition, Difference, NodeName, Place, Risk, Sentence, ServiceName, SpecPath, Step, Subject,
@@ -39,7 +39,7 @@ pub(in crate::features) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) 
 /// The CIB forgets the service, and glusterd its bricks. Returns the conditions that the nodes have their records.
 fn record_storage(cx: &PlanContext<'_>, service: &RemovedService<'_>, found: &mut Assessment) -> Vec<Condition> {
     let (path, mut all) = (StorageRecord::path(service.name), Vec::new());
-    for NodeRemains { name: node, record, .. } in service.nodes.iter().filter(|_| service.storage.is_some()) {
+    for RemainsOnNode { name: node, record, .. } in service.nodes.iter().filter(|_| service.storage.is_some()) {
         let Some(record) = record else { continue };
         let written = conditions::file_written(&path, node);
         if recorded(cx, node, service.name).as_ref() == Some(record) {
@@ -99,7 +99,7 @@ fn delete_volume(
     subject.is(SubjectState::Gone)
 }
 
-fn clean(service: &RemovedService<'_>, remains: &NodeRemains<'_>, ready: &[Condition], found: &mut Assessment) {
+fn clean(service: &RemovedService<'_>, remains: &RemainsOnNode<'_>, ready: &[Condition], found: &mut Assessment) {
     let (name, node, mut ready) = (service.name, remains.name, ready.to_vec());
     let subject = Subject::on(SubjectKind::Service, name, node);
     if !remains.left.is_empty() {

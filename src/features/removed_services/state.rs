@@ -4,7 +4,7 @@ use super::commands;
 use super::leftovers::Leftovers;
 use super::record::StorageRecord;
 use super::storage::{OwnStorage, absent_services, recorded, released_volume, stays};
-use crate::model::{AbsPath, NodeName, Observed, ServiceName};
+use crate::model::{AbsPath, Next, NodeName, Observed, Risk, ServiceName, human_size};
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::observed::omitted::existing_volumes;
@@ -17,10 +17,10 @@ pub(super) struct RemovedService<'a> {
     pub(super) is_configured: bool,
     pub(super) storage: Option<OwnStorage>,
     /// The nodes that answer.
-    pub(super) nodes: Vec<NodeRemains<'a>>,
+    pub(super) nodes: Vec<RemainsOnNode<'a>>,
 }
 
-pub(super) struct NodeRemains<'a> {
+pub(super) struct RemainsOnNode<'a> {
     pub(super) name: &'a NodeName,
     /// The record that the node has, or that it needs while the volume exists.
     pub(super) record: Option<StorageRecord>,
@@ -84,9 +84,30 @@ impl<'a> RemovedService<'a> {
             let brick = record.as_ref().map_or(BrickRemains::Gone, |it| BrickRemains::observed(cx, node, it));
             let left = Leftovers::observed(cx, &pacemaker.cib, (name, node), record.as_ref());
             let brick = if left.is_some() { brick } else { BrickRemains::Unknown };
-            NodeRemains { name: node, data_bytes: brick.bytes(cx, node), record, brick, left: left.unwrap_or_default() }
+            RemainsOnNode {
+                name: node,
+                data_bytes: brick.bytes(cx, node),
+                record,
+                brick,
+                left: left.unwrap_or_default(),
+            }
         };
         let nodes = cx.spec.nodes.keys().filter(|node| cx.answers(node)).map(on_node).collect();
         Some(Self { name, is_configured: pacemaker.cib.top_level(name.as_str()).is_some(), storage, nodes })
     }
+}
+
+/// What the nodes still have of a service, and how to delete it.
+pub(super) fn kept(cx: &PlanContext<'_>, service: &RemovedService<'_>) -> Option<(String, String)> {
+    let name = service.name;
+    let run = cx.suggest(Next::ApplyAllowing(&[Risk::Destructive]));
+    let sizes: Vec<String> =
+        service.nodes.iter().filter_map(|it| Some(format!("{} on {}", human_size(it.data_bytes?), it.name))).collect();
+    if !sizes.is_empty() {
+        let message = format!("the data of the removed service {name} still takes {}", sizes.join(" and "));
+        return Some((message, format!("to delete it for good, run {run}")));
+    }
+    let nodes: Vec<&str> = service.nodes.iter().filter(|it| !it.left.is_empty()).map(|it| it.name.as_str()).collect();
+    let message = format!("the removed service {name} still has files on {}", nodes.join(" and "));
+    (!nodes.is_empty()).then(|| (message, format!("to delete them, run {run}")))
 }
