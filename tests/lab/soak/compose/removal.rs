@@ -68,5 +68,5 @@ fn on_debian_12_a_removed_shop_leaves_no_trace_and_its_name_works_again() {
 
     deploy();
     let orders = shop.get("192.168.7.83/cgi-bin/orders").exits(0).stdout.clone();
-    assert!(orders.split_whitespace().all(|it| !saved.contains(&it.parse().unwrap())), "{orders}");
+    assert!(orders.split_whitespace().all(|it| !saved.contains(&it.parse::<u64>().unwrap())), "{orders}");
 }
