@@ -5,9 +5,7 @@ use std::time::Duration;
 use super::record::StorageRecord;
 use super::storage::{absent_services, stays};
 use crate::desired::MountState;
-use crate::desired::resources::compose::unit_name;
 use crate::desired::rules::services::all_resources;
-use crate::features::containers::compose;
 use crate::features::containers::images::wanted::application_repository;
 use crate::features::{mariadb, nfs, postgresql, proxy, samba};
 use crate::model::{
@@ -120,7 +118,8 @@ fn has_unit(groups: &[&Element], path: &str) -> bool {
 
 /// What writing the `generated` files, and starting their units, has left. `containers` deletes those of an application.
 fn traces_of_files(service: &ServiceName, generated: &[String]) -> Vec<String> {
-    let of_application = [compose::settings::path(service), format!("{UNITS}{}.service", unit_name(service))];
+    let of_application =
+        [format!("/etc/bricklayer/compose/{service}"), format!("{UNITS}bricklayer-compose-{service}.service")];
     let mut traces = Vec::new();
     for path in generated.iter().chain(&of_application) {
         traces.push(format!("/var/backups/bricklayer{path}"));
