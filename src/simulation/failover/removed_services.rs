@@ -67,7 +67,9 @@ fn assert_gone(cluster: &Cluster) {
     let is_server = |it: &&String| it.contains("bricklayer") && (it.contains("samba") || it.contains("nfs"));
     for name in NODES {
         let left: BTreeSet<String> = cluster.change_node(name, |node| {
-            let paths = node.files.keys().chain(&node.sealed).chain(node.lockstep.keys());
+            // systemd deletes the runtime directory of a unit that stops, and the simulator does not.
+            let files = node.files.keys().filter(|it| !it.starts_with("/run/bricklayer-compose-"));
+            let paths = files.chain(&node.sealed).chain(node.lockstep.keys());
             paths.filter(|it| is_trace(it) || is_server(it)).cloned().collect()
         });
         assert_eq!(left, BTreeSet::new());
