@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Runs a name server and Pebble, an ACME authority for tests, on the admin host.
 
-readonly ACME_PORT=14000 ACME_ADMIN_PORT=15000 DNS_ADMIN_PORT=8055
+readonly ACME_PORT=14000 ACME_ADMIN_PORT=15000
 
 lab_names() {
   local dir=$LAB_DIR/repository/names address=${SUBNET[management]}.1 node name
@@ -14,19 +14,12 @@ lab_names() {
       done
       echo "{server: \"https://$address:$ACME_PORT/dir\", trust: {file: $dir/trust.pem}}"
       ;;
-    add)
-      for name in "${@:3}"; do
-        names_get --data "{\"host\": \"$name\"}" "127.0.0.1:$DNS_ADMIN_PORT/clear-a"
-        names_get --data "{\"host\": \"$name\", \"addresses\": [\"$2\"]}" "127.0.0.1:$DNS_ADMIN_PORT/add-a"
-      done
-      ;;
+    add) for name in "${@:3}"; do echo "$name $2"; done >>"$dir/records" ;;
     root) cat "$dir/root.pem" ;;
     issued) grep -c 'Issued certificate serial' "$dir/log" || true ;;
     *) die "usage: lab names on NODE...|add ADDRESS NAME...|root|issued" ;;
   esac
 }
-
-names_get() { nsenter --net="/run/netns/$(admin_ns)" -- curl -fsS --noproxy '*' "$@"; }
 
 # Pebble makes a new root at each start. Its own port has another certificate, and `trust.pem` has both.
 names_start() (
@@ -38,10 +31,11 @@ names_start() (
 {"pebble": {"listenAddress": "$address:$ACME_PORT", "managementListenAddress": "$address:$ACME_ADMIN_PORT",
   "certificate": "$dir/cert.pem", "privateKey": "$dir/key.pem", "httpPort": 80, "tlsPort": 443}}
 JSON
-  admin_daemon "$dir/dns.log" "$DNS_ADMIN_PORT" pebble-challtestsrv -dns01 "$address:53" -defaultIPv4 '' -defaultIPv6 '' \
-    -management "127.0.0.1:$DNS_ADMIN_PORT" -http01 '' -https01 '' -tlsalpn01 ''
+  : >"$dir/records"
+  admin_daemon "$dir/dns.log" 53 /usr/bin/python3 "$LAB_HOME/names.py" "$address" "$dir/records"
   admin_daemon "$dir/log" "$ACME_ADMIN_PORT" env -i PEBBLE_VA_NOSLEEP=1 PEBBLE_WFE_NONCEREJECT=0 /usr/bin/pebble \
     -config "$dir/pebble.json" -dnsserver "$address:53"
-  names_get --cacert "$dir/cert.pem" -o "$dir/root.pem" "https://$address:$ACME_ADMIN_PORT/roots/0"
+  nsenter --net="/run/netns/$(admin_ns)" -- curl -fsS --noproxy '*' --cacert "$dir/cert.pem" \
+    -o "$dir/root.pem" "https://$address:$ACME_ADMIN_PORT/roots/0"
   cat "$dir/cert.pem" "$dir/root.pem" >"$dir/trust.pem"
 )

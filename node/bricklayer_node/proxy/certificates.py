@@ -14,7 +14,7 @@ from .settings import LOADED, Settings, Site
 # Caddy renews a certificate when a third of its time is left, so this allows for some failed attempts.
 WARNING_SHARE = 1 / 6
 LONGEST_WARNING_SECONDS = 14 * 86400
-RETRY = "to order it again at once, run `systemctl reload bricklayer-proxy` on this node"
+RETRY = "to order it again at once, run `systemctl reload bricklayer-proxy` there"
 
 
 def order_error(name: str) -> str:

@@ -96,6 +96,7 @@ fn await_answer(cx: &PlanContext<'_>, resource: &CheckedResource<'_>) -> Option<
                             }
                         }
                     }
+                    None if resource.is_proxy => format!("correct that, then run the same command again; {log}"),
                     None => format!("correct the program or its `check`, then run the same command again; {log}"),
                 };
                 blocked(Cause::Failed, reason.clone(), hint)
@@ -113,7 +114,8 @@ impl Problems for HealthChecks {
             match result {
                 Some(Observed::Known(_)) => resource.failure().map(|reason| {
                     let log = resource.log_hint(cx);
-                    format!("service {service} does not answer: the check of {id} fails on {node}: {reason}; {log}")
+                    let effect = if resource.is_proxy { "has a fault" } else { "does not answer" };
+                    format!("service {service} {effect}: the check of {id} fails on {node}: {reason}; {log}")
                 }),
                 Some(Observed::Unknown(why)) => Some(format!("the check of {id} has no result: {why}")),
                 Some(Observed::Pending(_)) | None => {
@@ -136,7 +138,7 @@ impl Notices for HealthChecks {
 
 impl TakeoverCheck for HealthChecks {
     fn check_takeover(&self, &Takeover { cx, name, from, to, .. }: &Takeover<'_>, gaps: &mut Gaps) {
-        let failing = CheckedResource::all(cx).filter(|it| it.service == name && it.failure().is_some());
+        let failing = CheckedResource::all(cx).filter(|it| it.service == name && !it.is_proxy && it.failure().is_some());
         let doubt = |it: CheckedResource<'_>| {
             format!("{} fails its check on {from}, and would have the same files and data on {to}", it.id)
         };

@@ -33,6 +33,8 @@ pub(super) struct CheckedResource<'a> {
     pub(super) id: String,
     unit: Option<String>,
     pub(super) compose: Option<&'a Compose>,
+    /// Its check also fails for the certificate of one name, while all others work.
+    pub(super) is_proxy: bool,
     pub(super) node: &'a NodeName,
     /// `None` unless the node is known to have the check of the spec.
     pub(super) result: Option<Observed<ProbeResult>>,
@@ -71,6 +73,7 @@ impl<'a> CheckedResource<'a> {
                 id,
                 unit: entry.unit(),
                 compose,
+                is_proxy: matches!(entry.resource, Resource::Proxy(_)),
                 node,
                 result,
                 command: command.clone(),
