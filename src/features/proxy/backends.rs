@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use sha2::{Digest, Sha256};
 
-use super::proxies;
+use super::lookups::proxies;
 use crate::desired::resources::application::AppContainer;
 use crate::desired::resources::ports::PortMapping;
 use crate::desired::resources::proxy::{Backend, PORTS};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{proxies, sites};
+use super::lookups::{proxies, sites};
 use crate::desired::Spec;
 use crate::desired::resources::proxy::CertificateSource;
 use crate::features::tls::report::Purpose;

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::{proxies, rules};
+use super::lookups::proxies;
+use super::rules;
 use crate::desired::resources::application::{AppContainer, LabelledRoute};
 use crate::desired::resources::container::repository;
 use crate::desired::resources::ports::PortMapping;

@@ -3,6 +3,7 @@
 pub(super) mod backends;
 mod certificates;
 mod labels;
+mod lookups;
 mod probe;
 mod rules;
 mod settings;
@@ -10,55 +11,22 @@ mod settings;
 mod tests;
 
 use crate::desired::generated_files::GeneratedFiles;
-use crate::desired::resources::Proxy;
 use crate::desired::resources::files::ProgramFiles;
-use crate::desired::resources::proxy::{Backend, PROGRAM};
+use crate::desired::resources::proxy::PROGRAM;
 use crate::desired::roles::SpecRules;
-use crate::desired::rules::services::{ServiceResource, all_resources};
+use crate::desired::rules::services::ServiceResource;
 use crate::desired::{Resource, Spec, conditions};
-use crate::model::{Findings, HostName, ServiceName, SpecPath, Step};
+use crate::model::{Findings, Step};
 use crate::observed::PlanContext;
 use crate::plan::planner::{Assessment, Planner};
 use crate::plan::roles::ClusterCheck;
-use crate::tools::node::installation::{Installation, OwnFile};
-use crate::tools::node::runtime::launcher;
+use crate::report::roles::{Notices, Problems};
+use lookups::proxies;
 
 pub(super) use certificates::names_of_cluster;
-pub(super) use settings::{FOLDER, single_server};
-
-pub(super) const INSTALLATION: Installation = Installation {
-    purpose: "run the [proxy for HTTPS](https.md)",
-    files: &[OwnFile::program(PROGRAM, launcher!("proxy"))],
-    units: &["bricklayer-proxy.service"],
-    secrets: &[FOLDER],
-    ..Installation::NOTHING
-};
+pub(super) use settings::{FOLDER, INSTALLATION, single_server};
 
 pub(super) struct Proxies;
-
-/// One entry of `https`.
-struct Site<'a> {
-    service: &'a ServiceName,
-    name: &'a HostName,
-    backend: &'a Backend,
-}
-
-impl Site<'_> {
-    fn path(&self) -> SpecPath {
-        SpecPath::of(["services"]).at(self.service).at("https").at(self.name)
-    }
-}
-
-fn sites(spec: &Spec) -> impl Iterator<Item = Site<'_>> {
-    let services = spec.present_services();
-    services.flat_map(|(service, it)| it.https.iter().map(move |(name, backend)| Site { service, name, backend }))
-}
-
-/// A valid spec has at most one.
-fn proxies(spec: &Spec) -> impl Iterator<Item = (ServiceResource<'_>, &Proxy)> {
-    all_resources(spec)
-        .filter_map(|entry| if let Resource::Proxy(it) = entry.resource { Some((entry, it)) } else { None })
-}
 
 impl SpecRules for Proxies {
     fn check(&self, spec: &Spec, findings: &mut Findings) {
@@ -95,5 +63,22 @@ impl Planner for Proxies {
             }
         }
         probe::warn(cx, &mut found.findings);
+    }
+}
+
+impl Problems for Proxies {
+    fn problems(&self, cx: &PlanContext<'_>) -> Vec<String> {
+        probe::observe(cx).unwrap_or_default().failures
+    }
+
+    fn risks(&self, cx: &PlanContext<'_>) -> Vec<String> {
+        let records = probe::observe(cx).unwrap_or_default().wrong_records.into_iter();
+        records.map(|(_, message, hint)| format!("{message}: {hint}")).collect()
+    }
+}
+
+impl Notices for Proxies {
+    fn notices(&self, cx: &PlanContext<'_>) -> Vec<String> {
+        probe::observe(cx).unwrap_or_default().notices
     }
 }

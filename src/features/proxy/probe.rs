@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use super::{INSTALLATION, Proxies, Site, proxies, settings, sites};
+use super::lookups::{WebSite, proxies, sites};
+use super::settings::{self, INSTALLATION};
 use crate::desired::resources::proxy::{CertificateSource, PROGRAM};
 use crate::model::{Command, Findings, Next, NodeName, Observed, Output, Program, Query, ReadError, UnknownReason};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
-use crate::report::roles::{Notices, Problems};
 use crate::tools::{node, rows, succeeded};
 
 enum DnsRecord {
@@ -45,11 +45,11 @@ fn query<'a>(names: impl Iterator<Item = &'a str>) -> Query<BTreeMap<String, Vis
 }
 
 #[derive(Default)]
-struct Report<'a> {
+pub(super) struct Visits<'a> {
     /// Each has a message and a hint.
-    wrong_records: Vec<(Site<'a>, String, String)>,
-    failures: Vec<String>,
-    notices: Vec<String>,
+    pub(super) wrong_records: Vec<(WebSite<'a>, String, String)>,
+    pub(super) failures: Vec<String>,
+    pub(super) notices: Vec<String>,
 }
 
 /// A node that lacks the current settings is already a problem of their own.
@@ -60,22 +60,22 @@ fn is_installed(cx: &PlanContext<'_>, node: &NodeName, settings: &str) -> bool {
     has == [true; 2]
 }
 
-fn observe<'a>(cx: &PlanContext<'a>) -> Option<Report<'a>> {
+pub(super) fn observe<'a>(cx: &PlanContext<'a>) -> Option<Visits<'a>> {
     let (entry, proxy) = proxies(cx.spec).next()?;
     let (pacemaker, address) = (PacemakerState::observed(cx), entry.earlier_addresses().next()?);
     let pacemaker = pacemaker.known()?;
     let node = pacemaker.node_running(cx.spec, &entry.id()).filter(|it| cx.answers(it))?;
-    let running: Vec<Site<'a>> =
+    let running: Vec<WebSite<'a>> =
         sites(cx.spec).filter(|it| pacemaker.state.owner(it.service.as_str()).is_some()).collect();
     if !is_installed(cx, node, &settings::text(cx.spec, &entry, proxy)) || running.is_empty() {
         return None;
     }
-    let mut report = Report::default();
+    let mut report = Visits::default();
     let visits = match cx.query(node, &query(running.iter().map(|it| it.name.as_str()))) {
         Observed::Known(visits) => visits,
         Observed::Pending(_) | Observed::Unknown(UnknownReason::NotAsked) => return None,
         Observed::Unknown(why) => {
-            return Some(Report { failures: vec![format!("the host names are unchecked: {why}")], ..report });
+            return Some(Visits { failures: vec![format!("the host names are unchecked: {why}")], ..report });
         }
     };
     if visits.values().any(|it| matches!(it.record, DnsRecord::Unknown)) {
@@ -121,22 +121,5 @@ fn is_private(address: IpAddr) -> bool {
 pub(super) fn warn(cx: &PlanContext<'_>, findings: &mut Findings) {
     for (site, message, hint) in observe(cx).unwrap_or_default().wrong_records {
         findings.warn(site.path(), "dns-record", message, hint);
-    }
-}
-
-impl Problems for Proxies {
-    fn problems(&self, cx: &PlanContext<'_>) -> Vec<String> {
-        observe(cx).unwrap_or_default().failures
-    }
-
-    fn risks(&self, cx: &PlanContext<'_>) -> Vec<String> {
-        let records = observe(cx).unwrap_or_default().wrong_records.into_iter();
-        records.map(|(_, message, hint)| format!("{message}: {hint}")).collect()
-    }
-}
-
-impl Notices for Proxies {
-    fn notices(&self, cx: &PlanContext<'_>) -> Vec<String> {
-        observe(cx).unwrap_or_default().notices
     }
 }

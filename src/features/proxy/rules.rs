@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use hyper::Uri;
 
-use super::{Site, proxies, settings, sites};
+use super::lookups::{WebSite, proxies, sites};
+use super::settings;
 use crate::desired::resources::Proxy;
 use crate::desired::resources::proxy::CertificateSource;
 use crate::desired::rules::services::ServiceResource;
@@ -77,7 +78,7 @@ fn check_proxy(spec: &Spec, entry: &ServiceResource<'_>, proxy: &Proxy, findings
     }
 }
 
-fn check_certificate(spec: &Spec, site: &Site<'_>, proxy: &Proxy, findings: &mut Findings) {
+fn check_certificate(spec: &Spec, site: &WebSite<'_>, proxy: &Proxy, findings: &mut Findings) {
     let name = site.name;
     let own_file = format!("`certificates: {{{name}: {{file: ./{name}.pem}}}}` for a certificate of your own");
     let (message, hint) = match proxy.source_of(name) {

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use super::{backends, sites};
+use super::backends;
+use super::lookups::sites;
 use crate::desired::Spec;
 use crate::desired::generated_files::SingleServer;
 use crate::desired::resources::Proxy;
@@ -13,12 +14,22 @@ use crate::desired::rules::services::ServiceResource;
 use crate::desired::{Mount, Resource};
 use crate::features::tls;
 use crate::model::{HostName, HostPattern, MailAddress};
+use crate::tools::node::installation::{Installation, OwnFile};
+use crate::tools::node::runtime::launcher;
 
 pub(in crate::features) const FOLDER: &str = "/etc/bricklayer/proxy";
 pub(super) const FILE: &str = "/etc/bricklayer/proxy/settings";
 pub(super) const UNIT_FILE: &str = "/etc/systemd/system/bricklayer-proxy.service";
 const TRUST_FILE: &str = "/etc/bricklayer/proxy/certificates/+acme.pem";
 const LETS_ENCRYPT: &str = "https://acme-v02.api.letsencrypt.org/directory";
+
+pub(in crate::features) const INSTALLATION: Installation = Installation {
+    purpose: "run the [proxy for HTTPS](https.md)",
+    files: &[OwnFile::program(PROGRAM, launcher!("proxy"))],
+    units: &["bricklayer-proxy.service"],
+    secrets: &[FOLDER],
+    ..Installation::NOTHING
+};
 
 fn certificate_file(pattern: &HostPattern) -> String {
     format!("{FOLDER}/certificates/{}.pem", pattern.as_str().replace('*', "_"))

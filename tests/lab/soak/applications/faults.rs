@@ -59,7 +59,7 @@ impl Office {
 
     fn await_pages_of(&self, sites: &[[&str; 2]]) {
         for site in sites {
-            Self::await_that(&format!("{} answers", site[0]), || self.curl(*site, "").code == 0);
+            self.await_that(&format!("{} answers", site[0]), || self.curl(*site, "").code == 0);
         }
     }
 
@@ -68,7 +68,7 @@ impl Office {
         let is_closed = |address: &str| lab.shell(&format!("curl -s -m 5 {address}:8080")).code == 7;
         assert!(is_closed(ADDRESS) && is_closed(&format!("192.168.7.1{}", &node[5..])));
         lab.sh(node, "nft flush ruleset");
-        Office::await_that("the port is closed again", || is_closed(ADDRESS));
+        self.await_that("the port is closed again", || is_closed(ADDRESS));
     }
 
     fn assert_renewals_reach_the_clients(&self) {
@@ -103,7 +103,7 @@ impl Office {
             systemctl reload bricklayer-proxy"
         );
         lab.sh(self.active(), &expiring);
-        Office::await_that("it is renewed", || self.certificates_issued() == before + 1);
+        self.await_that("it is renewed", || self.certificates_issued() == before + 1);
         self.await_pages();
     }
 }

@@ -2,6 +2,7 @@
 //! source.
 
 mod faults;
+mod machines;
 
 use std::fs;
 use std::thread::sleep;
@@ -29,6 +30,8 @@ for frame in b'\x81\x02hi', b'\x81\x02ho':
 
 struct Office {
     guide: Guide,
+    /// Only ends a hang.
+    patience: Duration,
 }
 
 impl Office {
@@ -41,7 +44,7 @@ impl Office {
         guide.edit("LOGIN", &lab.ssh_login("known_hosts"));
         guide.edit("ACME", &acme);
         guide.edit("accounts:", &format!("{fencing}accounts:"));
-        Self { guide }
+        Self { guide, patience: RECOVERY }
     }
 
     fn add_record(&self, [name, _]: [&str; 2]) {
@@ -63,24 +66,34 @@ impl Office {
         self.guide.lab.shell(&format!("PASSWD_FILE=password smbclient //{ADDRESS}/office -U ann -c '{commands}'"))
     }
 
-    fn await_that(what: &str, holds: impl Fn() -> bool) {
+    fn await_that(&self, what: &str, holds: impl Fn() -> bool) {
         let start = Instant::now();
         while !holds() {
-            assert!(start.elapsed() < RECOVERY, "it is not true that {what}");
+            assert!(start.elapsed() < self.patience, "it is not true that {what}");
             sleep(Duration::from_secs(1));
+        }
+    }
+
+    /// On a slow machine, even the second attempt of a query can be late. The next run continues there.
+    fn apply(&self, options: &str) {
+        let run = || self.guide.run(&format!("apply --timeout 18m {options}"));
+        if self.patience > RECOVERY {
+            self.await_that("apply ends", || run().code == 0);
+        } else {
+            run().exits(0);
         }
     }
 
     fn await_names(&self) {
         for (site, path) in [(SHOP, "motto.txt"), (SCANS, "cgi-bin/show"), (CHAT, "")] {
-            Self::await_that(&format!("{} answers", site[0]), || self.curl(site, path).code == 0);
+            self.await_that(&format!("{} answers", site[0]), || self.curl(site, path).code == 0);
         }
     }
 
     /// Saves a new file to the share, which the container must read.
     fn scan(&self, name: &str) {
         fs::write(self.guide.lab.path(name), name).unwrap();
-        Self::await_that("the share takes a file", || self.smb(&format!("put {name} Scans/{name}")).code == 0);
+        self.await_that("the share takes a file", || self.smb(&format!("put {name} Scans/{name}")).code == 0);
         assert_eq!(self.curl(SCANS, &format!("scans/{name}")).exits(0).stdout, name);
     }
 
@@ -124,7 +137,7 @@ impl Office {
         let before = others();
         self.guide.edit("  chat:\n", "  chat:\n    state: absent\n");
         self.guide.edit("          certificates: {\"*.example.org\": {file: ./own.pem}}\n", "");
-        self.guide.run("apply --allow disruptive,destructive --timeout 18m").exits(0);
+        self.apply("--allow disruptive,destructive");
         assert_eq!(others(), before);
         self.curl(CHAT, "").exits(35);
         self.curl(SHOP, "motto.txt").exits(0);

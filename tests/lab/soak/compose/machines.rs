@@ -9,7 +9,7 @@ use super::Shop;
 use crate::lab::harness::{Lab, report};
 use crate::lab::soak::office::guide::{Guide, NODES, RECOVERY};
 
-const FOR_MACHINES: &str = "fenceDevices:
+pub(in crate::lab::soak) const FOR_MACHINES: &str = "fenceDevices:
   host:
     agent: fence_virsh
     options: {ip: 192.168.8.1, username: root}

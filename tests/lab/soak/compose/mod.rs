@@ -2,7 +2,7 @@
 
 mod docker;
 mod folders;
-mod machines;
+pub(super) mod machines;
 mod removal;
 mod undo;
 
