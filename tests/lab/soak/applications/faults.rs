@@ -98,7 +98,7 @@ impl Office {
         let expiring = format!(
             "key=$(echo {STORED}.key); mkdir /run/old; cd /run/old; : >index
             printf '[c]\\ndatabase=index\\nnew_certs_dir=.\\nrand_serial=yes\\ndefault_md=sha256\\npolicy=p\\ncopy_extensions=copy\\n[p]\\ncommonName=supplied\\n' >config
-            openssl req -new -key $key -subj /CN=old -addext subjectAltName=DNS:shop.example.com -out request
+            openssl req -new -key $key -subj /CN=shop.example.com -addext subjectAltName=DNS:shop.example.com -out request
             openssl ca -config config -name c -batch -notext -selfsign -keyfile $key -startdate 20200101000000Z -days 2 -in request >${{key%key}}crt
             systemctl reload bricklayer-proxy"
         );
