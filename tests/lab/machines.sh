@@ -7,7 +7,8 @@
 
 # The cloud kernel has no drivers for real hardware. The tiny initramfs only loads modules and mounts the root disk.
 readonly MACHINE_PACKAGES=(linux-image-cloud-amd64 tiny-initramfs udev nfs-common drbd-utils
-  aardvark-dns ca-certificates catatonit conntrack crun iptables netavark podman)
+  aardvark-dns ca-certificates caddy catatonit conntrack crun iptables netavark podman
+  e2fsprogs samba samba-vfs-modules)
 readonly MACHINE_MEMORY_MIB=1024
 # The kernel's checks of its timers fail when QEMU waits for a processor. Its hardening only costs time here. With
 # random addresses, QEMU translates a program again each time it starts, which takes five times as long.
