@@ -39,7 +39,6 @@ fn published(compose: &str, backend: &str) -> Vec<String> {
         resources.filter_map(|it| if let crate::desired::Resource::Compose(it) = it { Some(it) } else { None });
     let lines = applications.next().unwrap().application.0.containers.iter().flat_map(|(name, it)| {
         it.ports.iter().map(move |(_, port)| {
-            let port = port.to_string();
             let rest = port.split_once(':').filter(|(address, _)| address.starts_with("127.")).map(|(_, rest)| rest);
             format!("{name} {}", rest.map_or(port.clone(), |it| format!("LOOP:{it}")))
         })

@@ -249,7 +249,7 @@ fn a_stored_spec_has_the_empty_folders() {
     let spec = valid(load(folder.path(), "./compose.yaml"));
     let web = &application(&spec).containers["web"];
     assert_eq!(Vec::from_iter(&web.folders), ["mq/log", "only/a/b"]);
-    assert_eq!(Vec::from_iter(web.files.keys()), ["mq/config/a.conf"]);
+    assert_eq!(web.files.keys().collect::<Vec<_>>(), ["mq/config/a.conf"]);
     let stored = stored(&spec);
     let on_node = spec::in_folder("c.yaml", stored.spec().into(), SpecFolder::Stored(&stored));
     assert_eq!(on_node.findings, []);

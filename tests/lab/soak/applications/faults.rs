@@ -52,7 +52,7 @@ impl Office {
         lab.run(&["names", "add", "192.168.7.1", SCANS[0]]).exits(0);
         let status = guide.run("status");
         status.exits(2).prints("shop.example.com has no DNS record").prints("has 192.168.7.1, which is not the proxy");
-        [SHOP, SCANS, CHAT].into_iter().for_each(|site| self.add_record(site));
+        self.add_records(&[SHOP, SCANS, CHAT]);
         lab.sh(self.active(), "systemctl reload bricklayer-proxy");
         guide.run("apply").exits(0);
     }

@@ -27,7 +27,7 @@ fn with_apparmor_three_applications_and_a_share_have_one_address() {
     let (guide, lab) = (&office.guide, &office.guide.lab);
     fs::write(lab.path("shop/compose.override.yaml"), ONLY_WEB).unwrap();
     guide.edit("80/24}", "80/24, monitorLink: false}");
-    [SHOP, SCANS, CHAT].into_iter().for_each(|site| office.add_record(site));
+    office.add_records(&[SHOP, SCANS, CHAT]);
     office.apply("");
     office.fetch_authority();
     office.await_names();

@@ -47,8 +47,10 @@ impl Office {
         Self { guide, patience: RECOVERY }
     }
 
-    fn add_record(&self, [name, _]: [&str; 2]) {
-        self.guide.lab.run(&["names", "add", ADDRESS, name]).exits(0);
+    fn add_records(&self, sites: &[[&str; 2]]) {
+        for [name, _] in sites {
+            self.guide.lab.run(&["names", "add", ADDRESS, name]).exits(0);
+        }
     }
 
     fn fetch_authority(&self) {
@@ -154,11 +156,10 @@ fn run_all(release: Release) {
     let office = Office::new(Guide::on_bare_nodes(release, "office.yaml"), PDU);
     let (guide, lab) = (&office.guide, &office.guide.lab);
     assert!(fs::read_to_string(lab.path(guide.spec)).unwrap().lines().count() <= 60);
-    office.add_record(SHOP);
-    office.add_record(CHAT);
+    office.add_records(&[SHOP, CHAT]);
     guide.run("apply").exits(0);
     guide.run("status").exits(2).prints("scans.office.internal. IN A 192.168.7.80");
-    office.add_record(SCANS);
+    office.add_records(&[SCANS]);
     guide.run("status").exits(0);
     office.fetch_authority();
     office.assert_the_proxy_passes_all();
