@@ -12,6 +12,9 @@ use crate::tools::node::programs::Socket;
 /// `default_subnet` in containers.conf(5). The private networks of services are parts of it.
 pub(crate) const PODMAN: Cidr = Cidr { address: IpAddr::V4(Ipv4Addr::new(10, 88, 0, 0)), prefix: Some(16) };
 
+/// With these, Podman reserves no port that it publishes.
+pub(super) const PODMAN_SETTINGS: &str = "/etc/containers/containers.conf.d/bricklayer.conf";
+
 /// One line of `ports`, on one address.
 pub(crate) struct PublishedPort {
     pub(super) address: IpAddr,

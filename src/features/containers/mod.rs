@@ -30,9 +30,7 @@ use crate::tools::node::installation::{Installation, OwnFile, UNITS};
 use crate::tools::node::runtime::launcher;
 use crate::tools::node::{Family, NodeFacts};
 use images::state::ContainerImages;
-use mappings::with_containers;
-
-const PODMAN_SETTINGS: &str = "/etc/containers/containers.conf.d/bricklayer.conf";
+use mappings::{PODMAN_SETTINGS, with_containers};
 
 pub(super) const INSTALLATION: Installation = Installation {
     purpose: "run [containers](containers.md) and [Compose applications](compose.md)",

@@ -6,7 +6,7 @@ use super::record::StorageRecord;
 use super::storage::{absent_services, stays};
 use crate::desired::MountState;
 use crate::desired::rules::services::all_resources;
-use crate::features::containers::images::wanted::application_repository;
+use crate::features::containers::images::wanted::{application_repository, container_repository};
 use crate::features::{mariadb, nfs, postgresql, proxy, samba};
 use crate::model::{
     Command, Difference, NodeName, Output, Program, Query, ReadError, Script, ServiceName, human_size, script,
@@ -58,6 +58,7 @@ impl Leftovers {
         let files = traces_of_files(service, &generated).into_iter().chain(generated);
         candidates.extend(files.map(|it| ("file", it)));
         candidates.extend(record.into_iter().flat_map(|it| of_storage(cx, service, it)));
+        candidates.extend(containers_that_stay(cx, &kept).map(|it| ("keep", container_repository(it))));
         let arguments = [service.to_string(), application_repository(service)].into_iter();
         let arguments = arguments.chain(candidates.into_iter().map(|(kind, path)| format!("{kind}:{path}")));
         let query = Query { command: Command::reads(Program::Script(QUERY), arguments), read: Self::read };
@@ -107,6 +108,16 @@ impl Leftovers {
         let arguments = self.items.iter().map(|(kind, name)| format!("{kind}:{name}"));
         Command::changes(Program::Script(REMOVE), arguments).within(Duration::from_secs(1800))
     }
+}
+
+/// The names of the resources `container` in the spec and in these groups. A removed service may no longer list its own.
+fn containers_that_stay<'a>(cx: &PlanContext<'a>, groups: &'a [&Element]) -> impl Iterator<Item = &'a str> {
+    let units = groups.iter().flat_map(|it| &it.children).filter_map(|it| it.get("type"));
+    let deployed = units.filter_map(|it| {
+        it.strip_prefix("bricklayer-container-")
+            .or_else(|| Some(it.strip_prefix("bricklayer-compose-")?.split_once('@')?.1))
+    });
+    all_resources(cx.spec).filter_map(|it| Some(it.resource.short_form()?.name.as_str())).chain(deployed)
 }
 
 /// Whether one of these groups or resources in the CIB has the unit at `path`.

@@ -3,15 +3,24 @@
 use super::settings;
 use crate::desired::resources::application::AppContainer;
 use crate::desired::rules::services::all_resources;
-use crate::desired::{Resource, Spec, conditions};
+use crate::desired::{Resource, Service, Spec, conditions};
 use crate::model::{Difference, FieldKind};
 use crate::observed::PlanContext;
 use crate::plan::planner::Assessment;
 use crate::tools::node;
 
 /// `validate` refuses a password in any of these keys.
-fn outline(spec: &Spec, name: &str, container: &AppContainer) -> impl Iterator<Item = Difference> + use<> {
-    let ports = container.ports.iter().map(|(_, it)| it.clone());
+fn outline(
+    spec: &Spec,
+    service: &Service,
+    name: &str,
+    container: &AppContainer,
+) -> impl Iterator<Item = Difference> + use<> {
+    // The proxy's own lines for `ports` have the path of their host name.
+    let ports =
+        container.ports.iter().filter(|(at, _)| at.0.get(2).is_none_or(|it| it != "https")).map(|(_, it)| it.clone());
+    let behind = service.https.iter().filter(|(_, it)| it.container.as_deref() == Some(name));
+    let ports = behind.map(|(host, it)| format!("{} behind https://{host}", it.port)).chain(ports);
     let volumes = container.volumes.iter().map(|(target, it)| {
         let source = it.source.strip_prefix("project/").map(|it| format!("./{it}"));
         let source = source.as_deref().or(it.source.strip_prefix("volumes/")).unwrap_or(&it.source);
@@ -37,7 +46,14 @@ pub(crate) fn add_to_first_plan(cx: &PlanContext<'_>, found: &mut Assessment) {
             continue;
         }
         for step in steps {
-            step.why.extend(compose.application.0.containers.iter().flat_map(|(name, it)| outline(cx.spec, name, it)));
+            step.why.extend(
+                compose
+                    .application
+                    .0
+                    .containers
+                    .iter()
+                    .flat_map(|(name, it)| outline(cx.spec, entry.service, name, it)),
+            );
         }
     }
 }

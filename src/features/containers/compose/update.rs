@@ -8,7 +8,7 @@ use crate::desired::resources::Compose;
 use crate::desired::resources::container::PROGRAM;
 use crate::desired::rules::services::{ServiceResource, all_resources};
 use crate::desired::{Resource, conditions};
-use crate::features::containers::PODMAN_SETTINGS;
+use crate::features::containers::mappings::PODMAN_SETTINGS;
 use crate::model::{
     Cause, Command, Difference, FieldKind, Next, NodeName, Observed, Output, Place, Program, Query, Risk, Script,
     Sentence, ServiceName, Step, Subject, SubjectKind, UnknownReason, Verb, Work, script,

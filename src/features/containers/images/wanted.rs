@@ -25,13 +25,17 @@ pub(crate) fn application_repository(service: &ServiceName) -> String {
     format!("localhost/bricklayer/compose/{}", tag(service.as_str()))
 }
 
+pub(crate) fn container_repository(container: &str) -> String {
+    format!("localhost/bricklayer/{container}")
+}
+
 impl<'a> WantedImage<'a> {
     /// Containers with the same `source` share one image, even if its tag moves.
     pub(crate) fn of_application(service: &ServiceName, compose: &'a Compose, source: &'a str) -> Self {
         let version = tag(&format!("{source} {}", compose.refresh.as_deref().unwrap_or_default()));
         let name = match &compose.short_form {
             // A new name would pull the tag again, which may have moved.
-            Some(container) => format!("localhost/bricklayer/{}:{}", container.name, tag(source)),
+            Some(container) => format!("{}:{}", container_repository(container.name.as_str()), tag(source)),
             None => format!("{}:{version}", application_repository(service)),
         };
         Self { source, name, login: compose.login.as_ref() }

@@ -15,7 +15,8 @@ if [ -e /usr/local/lib/bricklayer/containers ] && command -v podman >/dev/null; 
     printf '%s' "$users" | grep -qvxF "service $service" || print network "$name"
   done
   images=$(podman images --format '{{.Repository}}:{{.Tag}}')
-  for name in $(printf '%s\n' "$images" | grep "^$repository:" | sort -u); do
+  for name in $(printf '%s\n' "$images" | grep -e "^$repository:" -e '^localhost/bricklayer/[^/]*:' | sort -u); do
+    if printf '%s\n' "$@" | grep -qxF "keep:${name%:*}"; then continue; fi
     if is_shared "$name"; then
       print image "$name"
     else

@@ -138,7 +138,8 @@ impl Notices for HealthChecks {
 
 impl TakeoverCheck for HealthChecks {
     fn check_takeover(&self, &Takeover { cx, name, from, to, .. }: &Takeover<'_>, gaps: &mut Gaps) {
-        let failing = CheckedResource::all(cx).filter(|it| it.service == name && !it.is_proxy && it.failure().is_some());
+        let failing =
+            CheckedResource::all(cx).filter(|it| it.service == name && !it.is_proxy && it.failure().is_some());
         let doubt = |it: CheckedResource<'_>| {
             format!("{} fails its check on {from}, and would have the same files and data on {to}", it.id)
         };

@@ -13,7 +13,9 @@ const NEIGHBOUR: &str = "services:
     storage: 512MiB
     resources:
       - compose: ./cache/compose.yaml
+      - container: {name: stays, image: docker.io/example/shop:3}
 ";
+const SINGLE: &str = "      - container: {name: single, image: docker.io/example/shop:2}\n";
 const INVENTORY: &str = "
     find /etc /srv /usr/local /var/lib/bricklayer /var/lib/glusterd/vols /var/lib/systemd/timers /run/bricklayer* -xdev \
       \\( -name controls -o -path '/srv/*/*' -o -path '/run/*/*/*' \\) -prune -o -print | grep -v '^/run/bricklayer/lease'
@@ -33,6 +35,7 @@ fn on_debian_12_a_removed_shop_leaves_no_trace_and_its_name_works_again() {
     let (guide, lab) = (&shop.guide, &shop.guide.lab);
     lab.shell("mkdir cache && echo 'services: {cache: {image: \"redis:7\"}}' >cache/compose.yaml").exits(0);
     guide.edit("services:\n", NEIGHBOUR);
+    guide.edit("      - compose: ./shop/compose.yaml\n", &format!("      - compose: ./shop/compose.yaml\n{SINGLE}"));
     let complete = fs::read_to_string(lab.path(guide.spec)).unwrap();
     let (head, _) = complete.split_once("  shop:\n").unwrap();
     let set_shop = |lines: &str| fs::write(lab.path(guide.spec), format!("{head}{lines}{PDU}")).unwrap();
