@@ -185,6 +185,10 @@ impl Roles for FileGenerators {
     const FILLED: &Self = &Self(&[&MariadbServers, &SambaServers, &NfsServers, &Containers, &Proxies]);
 }
 
+impl Roles for removed_services::leftovers::LeftoverSources {
+    const FILLED: &Self = &Self(&[postgresql::leftovers]);
+}
+
 impl Roles for StateRoles {
     const FILLED: &Self = &Self {
         takeover_checks: &[

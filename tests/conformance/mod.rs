@@ -228,6 +228,13 @@ const SCRIPTS_WITHOUT_STEPS: &[&str] = &[
     "query-application",
     "query-forwarding",
     "query-node-path",
+    // They need a service with containers or a proxy. `tests/soak/compose` and `tests/soak/applications` run them.
+    "query-removed",
+    "query-usage",
+    "delete-brick",
+    "query-leftovers",
+    "remove-leftovers",
+    "check-proxy-certificate",
     // They need an image with a database. The lab's test of MariaDB runs them.
     "make-mariadb",
     "query-mariadb-data",

@@ -5,7 +5,7 @@ use std::io::{self, BufReader, Read, Write};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpStream};
 use std::path::Path;
 use std::sync::{Mutex, PoisonError, RwLock};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use rustix::io::Errno;
 use rustix::net::{self, AddressFamily, SocketFlags, SocketType, sockopt};
@@ -28,6 +28,8 @@ const AUTH_GLUSTERFS_V3: u32 = 390_040;
 /// id, they serve one request at a time, and their idle threads spin meanwhile (`iot_schedule`).
 const NO_ROOT_SQUASH_PID: i32 = -4;
 const LONGEST_ANSWER: Duration = Duration::from_secs(120);
+/// The wait for an answer of glusterd doubles with each attempt.
+const FIRST_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Each request that is on its way has a share.
 static REQUESTS: RwLock<()> = RwLock::new(());
@@ -67,11 +69,7 @@ impl Connection {
     }
 
     fn try_log_in(client: &Translator) -> Result<Self> {
-        let mut glusterd = Self::open(client, GLUSTERD_PORT, Path::new("/var/lib/glusterd/secure-access").exists())?;
-        let (_, mut reply) = glusterd.call(PORT_MAP, 1, &[&encode().opaque(client.path().as_bytes()).0])?;
-        let port = reply.skip(4)?.u32()?.try_into().map_err(|_| Error::Refused(Errno::NOTCONN))?;
-        drop(glusterd);
-
+        let port = Self::port_of(client)?;
         let (process, version) = (Uuid::new_v4().to_string(), FILES.0.to_string());
         let mut values = vec![("process-uuid", &*process), ("process-name", "lockstep")];
         values.extend([("fops-version", &*version), ("mgmt-version", "0")]);
@@ -82,21 +80,37 @@ impl Connection {
         let pairs = values.iter().fold(encode().length(values.len()), |pairs, (key, value)| {
             pairs.length(key.len()).length(value.len() + 1).raw(format!("{key}\0{value}\0").as_bytes())
         });
-        let mut brick = Self::open(client, port, client.is_on("transport.socket.ssl-enabled"))?;
+        let mut brick = Self::open(client, port, client.is_on("transport.socket.ssl-enabled"), LONGEST_ANSWER)?;
         brick.call(HANDSHAKE, 1, &[&encode().opaque(&pairs.0).0])?;
         Ok(brick)
     }
 
-    fn open(client: &Translator, port: u16, uses_tls: bool) -> Result<Self> {
+    /// With TLS, a busy glusterd sometimes fails to write an answer, and keeps the connection open. So this asks again.
+    fn port_of(client: &Translator) -> Result<u16> {
+        let (uses_tls, began) = (Path::new("/var/lib/glusterd/secure-access").exists(), Instant::now());
+        loop {
+            let timeout = FIRST_TIMEOUT + began.elapsed();
+            let mut glusterd = Self::open(client, GLUSTERD_PORT, uses_tls, timeout)?;
+            match glusterd.call(PORT_MAP, 1, &[&encode().opaque(client.path().as_bytes()).0]) {
+                Err(_) if glusterd.has_timed_out && began.elapsed() < LONGEST_ANSWER => {}
+                reply => return reply?.1.skip(4)?.u32()?.try_into().map_err(|_| Error::Refused(Errno::NOTCONN)),
+            }
+        }
+    }
+
+    /// `timeout` limits the wait for each answer.
+    fn open(client: &Translator, port: u16, uses_tls: bool, timeout: Duration) -> Result<Self> {
         let address = format!("{} port {port}", client.host());
         let open = || -> std::result::Result<Box<dyn Stream>, Box<dyn std::error::Error>> {
             let host = address_of(client).ok_or("the name is unknown")?;
             let socket = connect(SocketAddr::new(host, port))?;
             if !uses_tls {
+                socket.set_read_timeout(Some(timeout))?;
                 return Ok(Box::new(socket));
             }
             let mut stream = StreamOwned::new(ClientConnection::new(tls::config(client)?, host.into())?, socket);
             stream.conn.complete_io(&mut stream.sock)?;
+            stream.sock.set_read_timeout(Some(timeout))?;
             Ok(Box::new(stream))
         };
         let stream = open().map_err(|error| Error::Link(format!("cannot connect to {address}: {error}")))?;

@@ -100,12 +100,10 @@ impl Notices for Servers {
     }
 }
 
-/// The logs of a service's server on Debian and on Red Hat.
-pub(super) fn logs_of(service: &ServiceName) -> [String; 2] {
-    ["/var/log/postgresql", "/var/lib/pgsql"].map(|folder| format!("{folder}/{service}.log"))
-}
-
-/// All other files that a node has for that server. The state of an upgrade stays as long as the data.
-pub(super) fn paths_of(service: &ServiceName, with_data: bool) -> impl Iterator<Item = String> {
-    with_data.then(|| upgrade::program::state_folder(service)).into_iter().chain([config_folder(service)])
+/// The logs of a service's server on Debian and on Red Hat, and its other files. The state of an upgrade stays as long as
+/// the data.
+pub(super) fn leftovers(service: &ServiceName, with_data: bool) -> Vec<(&'static str, String)> {
+    let logs = ["/var/log/postgresql", "/var/lib/pgsql"].map(|folder| ("log", format!("{folder}/{service}.log")));
+    let files = with_data.then(|| upgrade::program::state_folder(service)).into_iter().chain([config_folder(service)]);
+    logs.into_iter().chain(files.map(|it| ("file", it))).collect()
 }

@@ -24,7 +24,7 @@ impl Applications {
     fn spec(&self, services: &[(&str, &str)]) -> String {
         let file = self.0.path().join("compose.yaml");
         let lines = services.iter().map(|(name, keys)| {
-            format!("  {name}: {{storage: 1GiB, resources: [compose: {}], {keys}}}\n", file.display())
+            format!("  {name}: {{storage: 512MiB, resources: [compose: {}], {keys}}}\n", file.display())
         });
         format!("{}\nservices:\n{PROXY}{}", templates::simulated_nodes("test"), lines.collect::<Vec<_>>().concat())
     }
@@ -171,10 +171,8 @@ fn the_proxy_follows_an_application_that_cannot_run_on_its_node() {
     let cluster = Cluster::blank(&files.spec(&[("app", "https: {a.lan: 80}")]));
     cluster.converge();
     let active = cluster.active_node().unwrap();
-    cluster.change_node(active.as_str(), |node| {
-        node.broken.insert("app-compose".to_owned(), "cannot start".to_owned());
-        node.resources.remove("app-compose");
-    });
+    cluster.change_node(active.as_str(), |node| node.broken.insert("app-compose".to_owned(), "no start".to_owned()));
+    simulator::kill_resource(&mut cluster.sim.world(), &active, "app-compose");
     cluster.pass(120);
     assert!(cluster.active_node().is_some_and(|it| it != active), "{}", cluster.status_text());
 }

@@ -7,9 +7,9 @@ use super::storage::{absent_services, stays};
 use crate::desired::MountState;
 use crate::desired::rules::services::all_resources;
 use crate::features::containers::images::wanted::{application_repository, container_repository};
-use crate::features::{mariadb, nfs, postgresql, proxy, samba};
+use crate::features::{mariadb, nfs, proxy, samba};
 use crate::model::{
-    Command, Difference, NodeName, Output, Program, Query, ReadError, Script, ServiceName, human_size, script,
+    Command, Difference, NodeName, Output, Program, Query, ReadError, Roles, Script, ServiceName, human_size, script,
 };
 use crate::observed::PlanContext;
 use crate::tools::node::installation::UNITS;
@@ -20,6 +20,11 @@ use crate::tools::{field, node, rows, succeeded};
 const QUERY: Script = script!("query-leftovers", "scripts/images.sh", "scripts/query-leftovers.sh");
 const REMOVE: Script = script!("remove-leftovers", "scripts/images.sh", "scripts/remove-leftovers.sh");
 const NETWORK_PREFIX: &str = "bricklayer-";
+
+/// Returns the paths that a feature can have for a service, each with its kind. The flag says whether the data goes too.
+type LeftoverSource = fn(&ServiceName, bool) -> Vec<(&'static str, String)>;
+
+pub(in crate::features) struct LeftoverSources(pub(in crate::features) &'static [LeftoverSource]);
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Leftovers {
@@ -42,8 +47,7 @@ impl Leftovers {
         let kept: Vec<&Element> = groups.filter(|it| !is_removed(it.id())).collect();
         let mut candidates: Vec<(&str, String)> = Vec::new();
         let mut generated = Vec::from(mariadb::paths_of(service));
-        candidates.extend(postgresql::logs_of(service).map(|it| ("log", it)));
-        candidates.extend(postgresql::paths_of(service, record.is_some()).map(|it| ("file", it)));
+        candidates.extend(LeftoverSources::FILLED.0.iter().flat_map(|source| source(service, record.is_some())));
         for server in [samba::single_server(service), nfs::single_server(cx.spec, service), proxy::single_server()] {
             let is_own = cx.query(node, &node::text_of(&server.owner.0));
             let is_own = is_own.known().and_then(Option::as_ref).is_some_and(|text| text.contains(&server.owner.1));

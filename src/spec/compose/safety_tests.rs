@@ -171,7 +171,8 @@ fn two_applications_do_not_share_data_by_accident() {
         let found = load(folder.path(), &format!("./compose.yaml\n      - compose: {second}")).findings;
         assert!(found.iter().any(|it| it.finding.hint.as_ref().is_some_and(|it| it.contains(part))), "{found:?}");
     }
-    let folder = folder_with(&[("compose.yaml", &format!("{WEB}    volumes: [/a/data:/a, /b/data:/b, ../data:/c]\n"))]);
+    let folder =
+        folder_with(&[("compose.yaml", &format!("{WEB}    volumes: [../a/data:/a, ~/b/data:/b, ../data:/c]\n"))]);
     let hints = format!("{:?}", load(folder.path(), "compose.yaml").findings);
     assert!(["a/data:/a", "b/data:/b", "parent/data:/c"].iter().all(|it| hints.contains(it)), "{hints}");
 }
