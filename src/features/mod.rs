@@ -185,10 +185,6 @@ impl Roles for FileGenerators {
     const FILLED: &Self = &Self(&[&MariadbServers, &SambaServers, &NfsServers, &Containers, &Proxies]);
 }
 
-impl Roles for removed_services::leftovers::LeftoverSources {
-    const FILLED: &Self = &Self(&[postgresql::leftovers]);
-}
-
 impl Roles for StateRoles {
     const FILLED: &Self = &Self {
         takeover_checks: &[
@@ -295,6 +291,7 @@ impl Roles for PlanRoles {
         ],
         glusterd_awaits_restart: ipv6::planner::awaits_restart,
         is_own_file: installations::is_own_file,
+        leftovers: &[postgresql::leftovers],
     };
 }
 

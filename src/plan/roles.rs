@@ -37,7 +37,11 @@ pub(crate) struct PlanRoles {
     pub(crate) glusterd_awaits_restart: fn(&PlanContext<'_>, &NodeName) -> bool,
     /// Whether a path on a node is a file of bricklayer itself, and has no settings from the spec.
     pub(crate) is_own_file: fn(&str) -> bool,
+    pub(crate) leftovers: &'static [LeftoverPaths],
 }
+
+/// The paths that a feature can have for a removed service, each with its kind. The flag says whether its data goes too.
+type LeftoverPaths = fn(&ServiceName, bool) -> Vec<(&'static str, String)>;
 
 impl PlanRoles {
     pub(crate) fn get() -> &'static Self {

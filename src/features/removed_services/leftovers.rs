@@ -9,9 +9,10 @@ use crate::desired::rules::services::all_resources;
 use crate::features::containers::images::wanted::{application_repository, container_repository};
 use crate::features::{mariadb, nfs, proxy, samba};
 use crate::model::{
-    Command, Difference, NodeName, Output, Program, Query, ReadError, Roles, Script, ServiceName, human_size, script,
+    Command, Difference, NodeName, Output, Program, Query, ReadError, Script, ServiceName, human_size, script,
 };
 use crate::observed::PlanContext;
+use crate::plan::roles::PlanRoles;
 use crate::tools::node::installation::UNITS;
 use crate::tools::pacemaker::Cib;
 use crate::tools::xml::Element;
@@ -20,11 +21,6 @@ use crate::tools::{field, node, rows, succeeded};
 const QUERY: Script = script!("query-leftovers", "scripts/images.sh", "scripts/query-leftovers.sh");
 const REMOVE: Script = script!("remove-leftovers", "scripts/images.sh", "scripts/remove-leftovers.sh");
 const NETWORK_PREFIX: &str = "bricklayer-";
-
-/// Returns the paths that a feature can have for a service, each with its kind. The flag says whether the data goes too.
-type LeftoverSource = fn(&ServiceName, bool) -> Vec<(&'static str, String)>;
-
-pub(in crate::features) struct LeftoverSources(pub(in crate::features) &'static [LeftoverSource]);
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Leftovers {
@@ -47,7 +43,7 @@ impl Leftovers {
         let kept: Vec<&Element> = groups.filter(|it| !is_removed(it.id())).collect();
         let mut candidates: Vec<(&str, String)> = Vec::new();
         let mut generated = Vec::from(mariadb::paths_of(service));
-        candidates.extend(LeftoverSources::FILLED.0.iter().flat_map(|source| source(service, record.is_some())));
+        candidates.extend(PlanRoles::get().leftovers.iter().flat_map(|source| source(service, record.is_some())));
         for server in [samba::single_server(service), nfs::single_server(cx.spec, service), proxy::single_server()] {
             let is_own = cx.query(node, &node::text_of(&server.owner.0));
             let is_own = is_own.known().and_then(Option::as_ref).is_some_and(|text| text.contains(&server.owner.1));

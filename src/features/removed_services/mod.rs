@@ -1,7 +1,7 @@
 //! Deletes what a service with `state: absent` has left on the nodes. `README.md` says what counts as its own.
 
 mod commands;
-pub(super) mod leftovers;
+mod leftovers;
 mod planner;
 mod record;
 mod state;

@@ -19,7 +19,9 @@ pub(in crate::features) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) 
     if cx.spec.services.is_empty() || cx.intent.request.is_some() {
         return;
     }
-    for (name, _) in cx.spec.present_services().filter(|(_, it)| !it.is_omitted) {
+    for (name, _) in
+        cx.spec.present_services().filter(|(name, it)| !it.is_omitted && cx.spec.volumes.contains_key(name.as_str()))
+    {
         cx.spec.nodes.keys().for_each(|node| reuse_name(cx, name, node, found));
     }
     for service in RemovedService::all(cx) {

@@ -56,7 +56,9 @@ fn a_container_with_the_unit_of_an_earlier_release_runs_on_until_its_restart_is_
         cluster.change_node(name, |node| {
             let unit = node.files.remove(&UNIT.replace("web_app", "site")).unwrap().text;
             node.files.remove(&format!("{SETTINGS}@site"));
-            old.iter().for_each(|path| node.put(path, &unit, "644"));
+            for path in &old {
+                node.put(path, &unit, "644");
+            }
         });
         cluster.run(name, "systemctl daemon-reload");
     }
@@ -148,7 +150,7 @@ fn a_container_uses_the_storage_of_another_service_only_if_it_follows_that_servi
     let hint = "add `with: files` and `after: [files]` to service wiki";
     for volume in ["/srv/files/a:/a:ro", "/srv/files:/a", "/srv//files/:/a:ro"] {
         assert_shows(&errors(volume, ""), &[hint]);
-        assert_shows(&errors(volume, "with: files,"), &[hint]);
+        assert_shows(&errors(volume, "with: files,"), &["add files to `after` of service wiki"]);
         assert_eq!(errors(volume, "with: files, after: [files],"), "");
     }
     assert_shows(&errors("/srv:/a:ro", ""), &["/srv contains /srv/files"]);

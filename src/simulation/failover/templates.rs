@@ -122,8 +122,8 @@ fn mistakes_get_a_message_with_what_to_write() {
         (
             "container",
             "      - container:",
-            "      - directory: {path: /srv/app/data, owner: 1000}\n      - container:",
-            "{uid: 1000}",
+            "      - directory: {path: /srv/app/data, owner: '10 00'}\n      - container:",
+            "is not a valid",
         ),
         ("container", "docker.io/library/", "", "write `docker.io/library/busybox:1.37`"),
         ("container", "\"80:80\"", "80", "not a pair of ports"),
