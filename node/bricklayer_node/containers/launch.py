@@ -28,6 +28,8 @@ CGROUPS = Path("/sys/fs/cgroup")
 LONGEST_LINE = 60_000
 # A container works without these. `application.rs` has the same list.
 SYSTEM_PATHS = ("/etc/localtime", "/etc/timezone", "/lib/modules")
+# As in Docker, any user can listen on port 80, and ping. Only a container with a network of its own can set these.
+SYSCTLS = ("--sysctl=net.ipv4.ip_unprivileged_port_start=0", "--sysctl=net.ipv4.ping_group_range=0 2147483647")
 
 
 def leave_unit_group() -> Path | None:
@@ -121,6 +123,8 @@ class Launch(NamedTuple):
         if self.definition.is_short_form:
             # Its `options` can name any network, and its ports are published in that one.
             yield from (*(it.option() for it in self.attachments), *self.definition.ports)
+            is_in_pod = any(it.startswith("--pod") for it in self.definition.options.get("options", []))
+            yield from () if self.definition.network_mode or is_in_pod else SYSCTLS
             return
         mode, _, other = (self.definition.network_mode or "").partition(":")
         if mode:
@@ -128,8 +132,7 @@ class Launch(NamedTuple):
             return
         yield from (it.option() for it in self.attachments)
         yield from self.definition.ports
-        # As in Docker, any user can listen on port 80, and ping.
-        yield from ("--sysctl=net.ipv4.ip_unprivileged_port_start=0", "--sysctl=net.ipv4.ping_group_range=0 2147483647")
+        yield from SYSCTLS
         yield from (f"--add-host={name}:{address}" for address, name in self.neighbours)
 
     def volume_options(self, folder: Path) -> Iterator[str]:
