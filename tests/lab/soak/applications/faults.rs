@@ -130,7 +130,8 @@ fn certificates_are_renewed_and_outlast_faults() {
     office.fail_over();
     assert_eq!(office.certificates_issued(), 3);
 
-    let (active, program) = (office.active(), || lab.sh(office.active(), "systemctl show -p MainPID pages"));
+    let active = office.active();
+    let program = || lab.sh(active, "systemctl show -p MainPID pages");
     let before = program();
     lab.sh(active, "systemctl kill --signal=KILL bricklayer-proxy");
     office.await_pages();
@@ -143,5 +144,5 @@ fn certificates_are_renewed_and_outlast_faults() {
     let standby = NODES.into_iter().find(|it| *it != active).unwrap();
     lab.wait_for_service_on(standby, "files");
     office.await_pages();
-    assert_eq!(office.active(), standby);
+    lab.wait_for_service_on(standby, "web");
 }
