@@ -93,6 +93,14 @@ fn check_certificate(spec: &Spec, site: &WebSite<'_>, proxy: &Proxy, findings: &
             format!("with `tls: false`, the cluster has no authority that could certify {name}"),
             format!("remove `tls: false`; or in `proxy`, write {own_file}"),
         ),
+        CertificateSource::Cluster if !spec.has_tls() && spec.volumes.is_empty() => (
+            format!("a cluster without storage has no authority that could certify {name}"),
+            format!("add `storage: 1GiB` to service {}; or in `proxy`, write {own_file}", site.service),
+        ),
+        CertificateSource::Cluster if !spec.has_tls() => (
+            format!("the volumes have certificates of your own, so the cluster has no authority for {name}"),
+            format!("in `proxy`, write {own_file}"),
+        ),
         _ => return,
     };
     findings.error(site.path(), "https-certificate", message, hint);

@@ -52,7 +52,7 @@ fn each_container_of_a_service_can_have_a_name() {
     for (resources, names) in
         [(container("a"), "a.lan: 80"), (container("a") + ", " + &container("b"), "a.lan: 'a:80', b.lan: 'b:80'")]
     {
-        let service = format!("  app: {{https: {{{names}}}, resources: [{resources}]}}\n");
+        let service = format!("  app: {{storage: 1GiB, https: {{{names}}}, resources: [{resources}]}}\n");
         let text = validate(&format!("{}\nservices:\n{PROXY}{service}", templates::simulated_nodes("test")));
         assert!(!text.contains("error["), "{text}");
     }
@@ -100,6 +100,7 @@ fn each_mistake_in_https_has_a_hint() {
         (spec.replace("{ip: {address: 192.168.7.80/24}}, ", ""), "list an `ip` before `proxy`"),
         (spec.replace("proxy: {}", "proxy: {acme: {}}"), "add `storage: 1GiB` to service web"),
         (spec.replace("proxy: {}", "proxy: {acme: {server: 'http://ca'}}"), "begins with `https://`"),
+        (spec.replace("storage: 512MiB, ", ""), "a cluster without storage has no authority"),
         (spec.clone() + "tls: false\n", "remove `tls: false`"),
         (one.spec(&[("app", "https: {a.lan: 80}"), ("two", "https: {A.lan.: 80}")]), "service app has this name too"),
         (one.spec(&[("app", "https: {a.lan: 80}, with: two"), ("two", "")]), "add `with: web` to service two"),
