@@ -26,6 +26,18 @@ if [ -e /usr/local/lib/bricklayer/containers ] && command -v podman >/dev/null; 
   done
 fi
 
+# The spec may no longer name the resources `container` of the service, but the copies of their files do.
+saved=/var/backups/bricklayer
+for settings in "$saved/etc/bricklayer/compose/$service"@*; do
+  [ -f "$settings" ] || continue
+  name=${settings##*@}
+  unit=bricklayer-compose-$service@$name.service
+  for path in "/run/bricklayer/changed/$service-$name.nothing" "/run/systemd/system/$unit.d" \
+    "$saved/etc/systemd/system/$unit" "$settings"; do
+    if [ -e "$path" ]; then print file "$path"; fi
+  done
+done
+
 for item; do
   kind=${item%%:*} path=${item#*:}
   case $kind in
