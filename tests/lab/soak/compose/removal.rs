@@ -20,7 +20,7 @@ const INVENTORY: &str = "
     find /etc /srv /usr/local /var/lib/bricklayer /var/lib/glusterd/vols /var/lib/systemd/timers /run/bricklayer* -xdev \
       \\( -name controls -o -path '/srv/*/*' -o -path '/run/*/*/*' \\) -prune -o -print | grep -v '^/run/bricklayer/lease'
     find /glvol00 /dev/mapper /dev/bricklayer /sys/fs/cgroup -maxdepth 1
-    find / /run -xdev -name '*shop*' ! -name '*shop_cache*' ! -path '/var/lib/containers/*' ! -path '/work/*'
+    find / /run -xdev -name '*shop*' ! -name '*shop_cache*' ! -path '/var/lib/containers/*'
     systemctl list-units --all --plain --no-legend 'bricklayer-*shop*' | cut -d ' ' -f 1
     podman images --all --format '{{.Repository}}:{{.Tag}} {{.ID}}'
     podman network ls --quiet
