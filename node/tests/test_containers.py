@@ -71,7 +71,8 @@ class ShortForm(InFolder):
 
     def test_options_reach_podman_without_the_defaults_of_docker(self):
         volume = {"kind": "host", "source": str(self.folder), "read_only": True, "label": "z"}
-        own = definition("w", options={"options": ["--cap-drop=ALL", "--network=host"]}, volumes={"/a": volume})
+        options = {"options": ["--cap-drop=ALL", "--network=host"]}
+        own = definition("w", options=options, network_mode="host", volumes={"/a": volume})
         site = launch.Site("shop@w", self.folder, None, None, None)
         words = list(launch.Launch(site, own, IMAGE, [], [], None).arguments(self.folder))
         self.assertLessEqual({"--name=bricklayer-w", "--cap-drop=ALL", f"--volume={self.folder}:/a:ro,z"}, {*words})
