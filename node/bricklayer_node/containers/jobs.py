@@ -6,11 +6,20 @@ import hashlib
 import json
 from dataclasses import asdict
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from ..commands import run
 from ..files import make_folder, read_text, replace_file
 from .settings import Definition
+
+
+def recorded_fields(definition: Definition) -> dict[str, Any]:
+    """A field that is new and unused must not change the checksum, or an upgrade would run every job again."""
+    fields = asdict(definition)
+    del fields["outgoing"]
+    if not definition.nas:
+        del fields["nas"]
+    return fields
 
 
 class JobRecord(NamedTuple):
@@ -23,9 +32,7 @@ class JobRecord(NamedTuple):
     def of(cls, name: str, all: dict[str, Definition], root: Path) -> JobRecord:
         """A job runs again if it changes, or a container that waits for it."""
         waiting = [it for it in all.values() if it.depends_on.get(name, {}).get("condition") == "completed"]
-        # The records of earlier releases must stay valid.
-        fields = [{key: it for key, it in asdict(own).items() if key != "outgoing"} for own in (all[name], *waiting)]
-        text = json.dumps(fields, sort_keys=True)
+        text = json.dumps([recorded_fields(it) for it in (all[name], *waiting)], sort_keys=True)
         return cls(root / "completed" / name, hashlib.sha256(text.encode()).hexdigest())
 
     def is_complete(self) -> bool:
