@@ -351,7 +351,7 @@ fn wrapped(text: &str, width: usize) -> Vec<String> {
 #[cfg(test)]
 pub(crate) mod tests {
     use super::*;
-    use crate::model::{AbsPath, ClusterName, MountName, VolumeName};
+    use crate::model::{AbsPath, ClusterName, Impact, MountName, Remedy, Situation, VolumeName};
 
     /// The status of a cluster with one unreachable node.
     pub(crate) fn degraded() -> Status {
@@ -378,6 +378,13 @@ pub(crate) mod tests {
         Status {
             cluster: ClusterName::new("cluster01").unwrap(),
             health: Health::Degraded,
+            situation: Situation {
+                severity: Impact::AtRisk,
+                effect: "the volumes work".into(),
+                cause: Some("node02 is off or unreachable".into()),
+                action: Some(Remedy { advice: "check the power and the network of node02".into(), command: None }),
+                other_problems: Vec::new(),
+            },
             because: vec!["node02 cannot be reached: no route to host".into(), "data00 has 12 entries to heal".into()],
             notices: vec!["brick node01:/glvol00/brick is nearly full (5.1 GiB of 60 GiB free)".into()],
             nodes: vec![

@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use crate::model::{
     AbsPath, BackupStatus, ClusterName, DrillStatus, FailoverStatus, Finding, MemberPhase, MountName, NodeName,
-    ResyncStatus, ServiceName, ServicePhase, Verification, VolumeName, VolumePhase,
+    ResyncStatus, ServiceName, ServicePhase, Situation, Verification, VolumeName, VolumePhase,
 };
 
 /// The observed state of a cluster.
@@ -19,6 +19,8 @@ pub struct Status {
     pub cluster: ClusterName,
     /// The overall health.
     pub health: Health,
+    /// What users notice, its cause, and what to do.
+    pub situation: Situation,
     /// The reasons why the cluster is not healthy, one sentence each.
     pub because: Vec<String>,
     /// Those of `because` that do not follow from the loss of a node or a replica.

@@ -5,6 +5,7 @@ mod disks;
 mod failover;
 mod health;
 mod pacemaker;
+mod situation;
 
 use std::collections::BTreeMap;
 
@@ -12,8 +13,8 @@ use super::roles::ReportRoles;
 use crate::desired::roles::Lockstep;
 use crate::desired::{Brick, ClusterState, MountState, Volume, VolumeState, volume_shape};
 use crate::model::{
-    BrickStatus, Health, Installed, MountStatus, NodeName, NodeStatus, Observed, PeerStatus, PoolView, Status,
-    VolumeName, VolumePhase, VolumeStatus,
+    BrickStatus, Health, Installed, MountStatus, NodeName, NodeStatus, Observed, PeerStatus, PoolView, Situation,
+    Status, VolumeName, VolumePhase, VolumeStatus,
 };
 use crate::observed::gluster::GlusterState;
 use crate::observed::omitted::OmittedObjects;
@@ -26,6 +27,11 @@ use crate::tools::mount;
 /// Builds the report for `bricklayer status` from the query results that planning has collected.
 #[must_use]
 pub fn status(cx: &PlanContext<'_>) -> Status {
+    let status = details(cx);
+    Status { situation: situation::of(cx, &status), ..status }
+}
+
+fn details(cx: &PlanContext<'_>) -> Status {
     if cx.spec.state == ClusterState::Absent {
         let mut status = of_nodes(cx);
         (ReportRoles::get().removal)(cx, &mut status);
@@ -50,6 +56,7 @@ fn of_nodes(cx: &PlanContext<'_>) -> Status {
     Status {
         cluster: cx.spec.cluster.clone(),
         health: Health::Healthy,
+        situation: Situation::default(),
         because: Vec::new(),
         notices: Vec::new(),
         nodes: systemd_units::by_node(cx).into_iter().map(|(name, units)| node(cx, name, &units)).collect(),
