@@ -10,13 +10,15 @@ use sha2::{Digest, Sha256};
 
 const PACKAGE: [&str; 2] = ["node/__main__.py", "node/bricklayer_node"];
 /// All that the agent is made of. The nodes get a new one only if one of these changes, so the dependencies count too.
-const AGENT_SOURCES: [&str; 7] = [
+const AGENT_SOURCES: [&str; 9] = [
     "crates/agent/src",
     "crates/agent/Cargo.toml",
     "crates/brick/src",
     "crates/brick/Cargo.toml",
     "crates/lockstep/src",
     "crates/lockstep/Cargo.toml",
+    "crates/situation/src",
+    "crates/situation/Cargo.toml",
     "Cargo.lock",
 ];
 /// The other sources of bricklayer.

@@ -218,7 +218,7 @@ fn errors_leave_the_service_alone_and_show_in_the_status() {
     cluster.run("status", 2, &["the last verification has failed"]);
     cluster.change(|world| world["backups"]["areUnreachable"] = true.into());
     cluster.run("simulate pass 2m", 0, &[]);
-    cluster.run("status", 2, &["node02 cannot use the repository"]);
+    cluster.run("status -v", 2, &["node02 cannot use the repository"]);
     cluster.run("backup list", 1, &["does not answer"]);
     assert_eq!(server(), started);
 }
@@ -253,7 +253,7 @@ fn a_first_backup_or_verification_that_never_ends_becomes_overdue() {
     let since = "/var/lib/bricklayer/backups/nightly/since";
     cluster.change(undo_jobs);
     cluster.change(|world| world["nodes"]["node01"]["files"][since]["text"] = "1".into());
-    cluster.run("status", 2, &["it is overdue; none was completed since 1970", "its verification is overdue"]);
+    cluster.run("status -v", 2, &["it is overdue; none was completed since 1970", "its verification is overdue"]);
 }
 
 #[test]

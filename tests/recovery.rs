@@ -21,14 +21,14 @@ fn service_recover_starts_a_service_from_the_only_remaining_replica() {
     bricklayer(0, &["simulate", "pass", "60s"]);
     let status = bricklayer(2, &["status"]);
     assert!(
-        status.contains(&format!("run `bricklayer cluster recover {}`", quickstart_arguments(folder.path()))),
+        status.contains(&format!("it: bricklayer cluster recover {}", quickstart_arguments(folder.path()))),
         "{status}"
     );
     // Without a terminal, nobody can confirm the node's name.
     bricklayer(1, &["node", "confirm-off", "node02"]);
     let output = bricklayer(0, &["node", "confirm-off", "node02", "--off", "node02"]);
     assert!(output.contains("the cluster goes on without node02"), "{output}");
-    let status = bricklayer(2, &["status"]);
+    let status = bricklayer(2, &["status", "-v"]);
     assert!(status.contains("service db is waiting") && status.contains("has started without node02"), "{status}");
 
     let output = bricklayer(0, &recover);
@@ -57,7 +57,7 @@ fn cluster_recover_finds_the_dead_node_shows_the_loss_and_needs_its_name() {
     for line in ["cluster recover", "cluster recover --yes"] {
         expect(1, line, "add `--off node02`");
     }
-    expect(2, "status", "node01 waits for node02");
+    expect(2, "status -v", "node01 waits for node02");
     expect(0, "cluster recover --off node02", "the cluster goes on without node02: db runs on node01");
     expect(0, "cluster recover", "there is nothing to recover: no service waits for node02");
 }

@@ -41,6 +41,7 @@ class Cluster:
         self.constraints = ElementTree.fromstring(constraints)
         self.nodes = {it.attrib["name"]: it for it in self.state.findall("nodes/node")}
         self.online = {name for name, it in self.nodes.items() if has(it, "online") and not has(it, "unclean")}
+        self.unclean = {name for name, it in self.nodes.items() if has(it, "unclean")}
         self.drained = {name for name, it in self.nodes.items() if has(it, "standby")}
         self.missing = sorted(set(self.nodes) - self.online - self.drained)
         self.has_dc = self.state.find("summary/current_dc[@present='true']") is not None
@@ -73,12 +74,15 @@ class Cluster:
         nodes = (it for it in self.state.findall("node_attributes/node") if it.get("name") in self.online)
         return any(it.get("name") == f"healgate-{volume}" and it.get("value") != "0" for node in nodes for it in node)
 
+    def gates(self, service: str, rule: str = "rule") -> list[str]:
+        """The volumes whose heal gates the service has."""
+        own = (it for it in self.constraints.iter("rsc_location") if it.get("rsc") == service)
+        names = {it.get("attribute", "") for rules in own for it in rules.findall(f"{rule}/*")}
+        return sorted(it.removeprefix("healgate-") for it in names if it.startswith("healgate-"))
+
     def closed_gates(self, service: str) -> list[str]:
         """The volumes whose strict heal gate keeps the service from all nodes."""
-        own = (it for it in self.constraints.iter("rsc_location") if it.get("rsc") == service)
-        names = {it.get("attribute", "") for rules in own for it in rules.findall("rule[@score='-INFINITY']/*")}
-        volumes = (it.removeprefix("healgate-") for it in names if it.startswith("healgate-"))
-        return sorted(it for it in volumes if not self.is_gate_open(it))
+        return [it for it in self.gates(service, "rule[@score='-INFINITY']") if not self.is_gate_open(it)]
 
     def is_stopped_on_purpose(self, service: str) -> bool:
         needed = [service, *self.needed_by(service)]

@@ -24,7 +24,7 @@ def titles(*phases, work=Work.NONE, head_starts=(0, 90)):
     rounds = (findings for seconds, *findings in phases for _ in range(seconds // 5))
     for (index, findings), head_start in itertools.product(enumerate(rounds), head_starts):
         if news := Review(ledger, findings, work, timers[head_start], 5 * index).announce(head_start):
-            sent.append(news.title(SITE).removeprefix("db: "))
+            sent.append(news.title(SITE, None).removeprefix("db: "))
     return sent
 
 

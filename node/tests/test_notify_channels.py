@@ -14,7 +14,8 @@ from unittest.mock import patch
 from urllib.parse import parse_qs, quote
 
 from bricklayer_node.notify.channels import Channel
-from bricklayer_node.notify.ledger import Message
+from bricklayer_node.notify.delivery import Courier
+from bricklayer_node.notify.ledger import Ledger, Message
 from bricklayer_node.notify.system import in_children
 
 TOKEN = "4711:hidden-T0ken"
@@ -48,7 +49,7 @@ class WithServer(unittest.TestCase):
         (self.folder / "c.json").write_text(json.dumps({"kind": kind, "hasToken": False, "ca": None, **settings}))
         (self.folder / "c.url").write_text(url.replace("HOST", self.host))
         (self.folder / "c.token").write_text(f"{TOKEN}\n")
-        return Channel(self.folder / "c.json").send(message)
+        return Channel(self.folder / "c.json").send(message)[:2]
 
     def mail_server(self, replies):
         """Returns its port, and a function that returns the lines that it has read."""
@@ -171,6 +172,48 @@ class Failures(WithServer):
         with patch("bricklayer_node.notify.system.VOLATILE", self.folder):
             outcomes = in_children({"a": lambda: time.sleep(600), "b": lambda: 1 / 0, "c": lambda: 7}, 3)
         self.assertEqual(list(outcomes.values()), [(None, "no answer within 3 s"), (None, "division by zero"), (7, "")])
+
+
+class Queues(WithServer):
+    def setUp(self):
+        super().setUp()
+        for name in ("delivery.VOLATILE", "delivery.STORED", "system.VOLATILE"):
+            self.keep(patch(f"bricklayer_node.notify.{name}", self.folder))
+        # It is this node's turn.
+        self.keep(patch("bricklayer_node.notify.delivery.time.time", lambda: 0))
+        self.keep(patch("builtins.print"))
+        self.send("ntfy")
+        self.server.requests.clear()
+        self.ledger, self.retries = Ledger(), {}
+
+    def deliver(self, title=None, is_alarm=True, expects_alarm=False):
+        """Posts a message if there is a `title`. Returns the titles that the server has seen, and those that wait."""
+        arrivals = {it.id: -1000 for it in self.ledger.messages}
+        posted = title and self.ledger.post(title, "text", is_alarm, ["c"])
+        courier = Courier(self.ledger, arrivals, self.retries, expects_alarm)
+        courier.deliver([Channel(self.folder / "c.json")], "a", ["a"], posted)
+        seen, self.server.requests = [headers["X-Title"] for headers, _ in self.server.requests], []
+        return seen, [it.title for it in self.ledger.waiting("c")]
+
+    def test_a_refused_message_never_delays_a_later_alarm(self):
+        for status in (400, 403, 413, 500):
+            self.server.answer = lambda it, status=status: (status if it.headers["X-Title"] == "long" else 200, "")
+            self.assertEqual(self.deliver("long"), (["long"], ["long"]))
+            self.assertEqual(self.deliver("next"), (["long", "next"], []))
+
+    def test_a_server_that_is_busy_or_refuses_everything_loses_no_message(self):
+        self.server.answer = lambda _: (429, "")
+        self.deliver("one")
+        self.assertEqual(self.deliver("two"), (["one"], ["one", "two"]))
+        self.server.answer = lambda _: (400, "")
+        self.assertEqual(self.deliver("three"), (["one", "three"], ["one", "two", "three"]))
+
+    def test_an_all_clear_from_before_a_blackout_is_not_sent_again(self):
+        self.ledger.post("all clear", "text", False, ["c"])
+        self.assertEqual(self.deliver(expects_alarm=True), ([], ["all clear"]))
+        self.assertEqual(self.deliver("down"), (["down"], []))
+        self.ledger.post("all clear", "text", False, ["c"])
+        self.assertEqual(self.deliver(), (["all clear"], []))
 
 
 class Connections(WithServer):

@@ -12,11 +12,12 @@ from test_notify import BACK, FULL, LOST, ROOM, SITE, recorded, titles
 from bricklayer_node.notify.backups import BackupReport
 from bricklayer_node.notify.causes import find_causes
 from bricklayer_node.notify.cluster_checks import awaited_nodes, check_cluster, find_events
-from bricklayer_node.notify.findings import Announcement, Finding, fine
+from bricklayer_node.notify.findings import Announcement, Finding, fine, node_fault
 from bricklayer_node.notify.incidents import Review, Work
 from bricklayer_node.notify.ledger import Ledger
 from bricklayer_node.notify.news import News
 from bricklayer_node.notify.node_checks import NodeChecks
+from bricklayer_node.notify.peers import from_rows, to_rows
 from bricklayer_node.notify.service_checks import ServiceChecks
 from bricklayer_node.supervisor.probes import Check
 
@@ -25,13 +26,13 @@ GATE = """<c><rsc_location rsc="service01"><rule score="-INFINITY"><expression a
 
 
 def message(findings, announced=(), site=SITE, seconds=300):
-    """The subject and the lines of the first message about these findings."""
+    """The subject and the lines of the first message about these findings, if the agent does not answer."""
     ledger, since, findings = Ledger(), {}, list(findings)
     for key, headline in announced:
         ledger.note(key, headline)
     Review(ledger, findings, Work.NONE, since, 0)
     news = Review(ledger, findings, Work.NONE, since, seconds).announce(0)
-    return news.title(site), news.body(site, "noon").splitlines()
+    return news.title(site, None), news.body(site, None, "noon").splitlines()
 
 
 def service_lines(lines):
@@ -51,31 +52,21 @@ def alone(has_quorum):
 
 
 class Blackouts(unittest.TestCase):
-    def test_the_first_message_names_the_missing_node_and_the_way_out(self):
-        cluster = alone(has_quorum=False)
-        with patch("bricklayer_node.notify.cluster_checks.try_run", lambda *_, **__: "wait_for_all_status (u8) = 1\n"):
-            awaited = awaited_nodes(cluster)
-        for site, way in (
-            (SITE, "in the folder of the spec, run `bricklayer cluster recover db.yaml`"),
-            (SITE._replace(has_controls=True), "on node02, as root, run `bricklayer cluster recover`"),
-        ):
-            findings = check_cluster(cluster, site, 2e9, (), awaited)
-            title, lines = message(findings, [("node node02", "node02 was fenced")], site, seconds=60)
-            self.assertEqual(title, "db: node01 has not come back; resolved: node02 is back")
-            node, service = lines[lines.index("New:") + 1 : lines.index("Resolved:") - 1]
-            self.assertRegex(node, f"^- node01 has not come back: .*Switch it on.*unplug it. Then, {way}$")
-            self.assertRegex(service, "^- service service01 is down: it waits for node01; .*cluster recover")
-            self.assertEqual("db.yaml" in "".join(lines), not site.has_controls)
+    def test_only_a_node_that_has_booted_alone_waits_for_the_other_one(self):
+        for flag, expected in (("1", ["node01"]), ("0", [])):
+            with patch("bricklayer_node.notify.cluster_checks.try_run", return_value=f"wait_for_all (u8) = {flag}\n"):
+                self.assertEqual(awaited_nodes(alone(has_quorum=False)), expected)
 
-    def test_a_node_that_has_lost_its_quorum_is_not_told_to_go_on_alone(self):
-        with patch("bricklayer_node.notify.cluster_checks.try_run", lambda *_, **__: "wait_for_all_status (u8) = 0\n"):
-            self.assertEqual(awaited_nodes(alone(has_quorum=False)), [])
-        self.assertNotIn("recover", "".join(message(check_cluster(alone(has_quorum=False), SITE, 2e9))[1]))
+    def test_the_first_message_names_the_missing_node_and_is_no_all_clear(self):
+        findings = check_cluster(alone(has_quorum=False), SITE, 2e9, (), ["node01"])
+        title, lines = message(findings, [("node node02", "node02 was fenced")], seconds=60)
+        self.assertEqual(title, "db: node01 has not come back; resolved: node02 is back")
+        new = lines[lines.index("New:") + 1 : lines.index("Resolved:") - 1]
+        self.assertEqual(new, ["- node01 has not come back", "- service service01 is down"])
 
     def test_a_service_behind_a_closed_gate_names_the_node_that_it_waits_for(self):
         _, lines = message(check_cluster(alone(has_quorum=True), SITE, 2e9))
-        [line] = service_lines(lines)
-        self.assertRegex(line, "volume data waits for node01, which may have newer data; .*cluster recover db.yaml`$")
+        self.assertEqual(service_lines(lines), ["- service service01 is down: volume data waits for node01"])
         self.assertNotIn("runs on one replica", "".join(lines))
 
     def test_an_open_incident_is_described_as_it_is_now(self):
@@ -131,10 +122,7 @@ class Services(unittest.TestCase):
             causes = find_causes(cluster, "node02", []) if has_cause else []
             stale = Finding("service service01", "service service01 fails its check")
             findings = [*find_events(cluster, {}, {}, 0), *check_cluster(cluster, SITE, 2e9, causes), *causes, stale]
-            hint = "after a repair, run `bricklayer service enable service01 db.yaml`"
-            self.assertEqual(
-                service_lines(message(findings)[1]), [f"- service service01 is down: the {expected}; {hint}"]
-            )
+            self.assertEqual(service_lines(message(findings)[1]), [f"- service service01 is down: the {expected}"])
 
     def test_a_log_is_read_once_and_only_if_its_secrets_are_known(self):
         cluster = self.failed("start", "failed")
@@ -146,15 +134,14 @@ class Services(unittest.TestCase):
     def test_an_event_gets_a_cause_that_arrives_later(self):
         cluster = self.failed("asyncmon", "Simulated failure")
         [event] = find_events(cluster, {}, {}, 0)
-        explained = ServiceChecks(cluster, SITE, find_causes(cluster, "node02", [])).explained(event)
+        explained = ServiceChecks(cluster, find_causes(cluster, "node02", [])).explained(event)
         self.assertEqual(["asked for" in it.text for it in (event, explained)], [False, True])
 
     def test_no_service_is_left_out_or_listed_twice(self):
         events = [Finding("failure s", "service s had a failure: why"), Finding("move s", "service s has moved")]
         down = [Finding(f"service s{it}", f"service s{it} is down") for it in range(20)]
-        lines = service_lines(
-            News(events + down, [fine("service s", "service s runs")], down).body(SITE, "").splitlines()
-        )
+        news = News(events + down, [fine("service s", "service s runs")], down, [])
+        lines = service_lines(news.body(SITE, None, "").splitlines())
         self.assertEqual((len(lines), lines[0]), (21, "- service s has moved, and had a failure: why"))
 
     def test_a_service_gets_no_all_clear_before_it_answers(self):
@@ -172,8 +159,12 @@ class Services(unittest.TestCase):
         crash, silent = Finding("failure s", "service s had a failure"), silent._replace(key="service s", delay=999)
         self.assertEqual(titles((60, crash), (600, runs, silent)), ["service s had a failure"])
 
-    def test_a_finding_has_the_fields_that_release_0_2_0_reads(self):
-        self.assertEqual(Finding._fields, ("key", "text", "is_fine", "delay", "causes", "can_be_planned"))
+    def test_a_report_has_only_rows_that_earlier_releases_read(self):
+        findings = [LOST._replace(fault=node_fault("a", "lost")), FULL]
+        rows = json.loads(json.dumps(list(to_rows(findings))))
+        self.assertEqual(Finding._fields[:6], ("key", "text", "is_fine", "delay", "causes", "can_be_planned"))
+        self.assertEqual([(len(it), it[2]) for it in rows], [(6, False), (6, True), (6, False)])
+        self.assertEqual([it._replace(causes=()) for it in from_rows(rows)], findings)
 
 
 class Backups(unittest.TestCase):

@@ -91,6 +91,7 @@ impl fmt::Display for Next<'_> {
 pub struct SpecArguments {
     text: String,
     file_name: String,
+    editable_file: Option<String>,
 }
 
 impl SpecArguments {
@@ -99,8 +100,23 @@ impl SpecArguments {
         let state_dir = state_dir.map(|folder| format!(" --state-dir {}", shell_word(folder)));
         let file_name = spec.file_name().filter(|name| *name != DEFAULT_SPEC).map(|name| shell_word(Path::new(name)));
         let is_default = spec.as_os_str() == DEFAULT_SPEC || (spec.starts_with(CONTROLS_FOLDER) && file_name.is_none());
+        let on_node = spec.starts_with(CONTROLS_FOLDER).then(|| format!("{CONTROLS_FOLDER}/spec/{DEFAULT_SPEC}"));
+        let editable_file = on_node.or_else(|| Some(spec.display().to_string()));
         let spec = (!is_default).then(|| format!(" {}", shell_word(spec)));
-        Self { text: state_dir.into_iter().chain(spec).collect(), file_name: file_name.unwrap_or_default() }
+        let text = state_dir.into_iter().chain(spec).collect();
+        Self { text, file_name: file_name.unwrap_or_default(), editable_file }
+    }
+
+    /// The end of each command.
+    #[must_use]
+    pub fn suffix(&self) -> &str {
+        &self.text
+    }
+
+    /// The file that a user edits. On a node, that is not the stored version which `watch` reads.
+    #[must_use]
+    pub fn editable_file(&self) -> &str {
+        self.editable_file.as_deref().unwrap_or(DEFAULT_SPEC)
     }
 
     /// The argument that a command needs in the folder of the spec. It can be empty.

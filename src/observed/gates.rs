@@ -62,13 +62,14 @@ pub(crate) fn why_closed(cx: &PlanContext<'_>, pacemaker: &PacemakerState, name:
             format!("the replica of volume {volume} on {candidates} may be stale, and {missing} is not available")
         }
     };
+    let are_silent = missing_nodes(pacemaker, spec, volume).iter().all(|node| !cx.answers(node));
+    let can_recover = !quorum && are_silent && serving.len() == 1;
     let hint = (!missing.is_empty()).then(|| {
         let lost = if quorum {
             String::new()
         } else {
-            let are_silent = missing_nodes(pacemaker, spec, volume).iter().all(|node| !cx.answers(node));
             let next = match serving[..] {
-                [_] if are_silent => Next::RecoverCluster,
+                _ if can_recover => Next::RecoverCluster,
                 [only] => Next::Recover(name.as_str(), only.as_str()),
                 _ => Next::Recover(name.as_str(), "NODE"),
             };
@@ -76,7 +77,8 @@ pub(crate) fn why_closed(cx: &PlanContext<'_>, pacemaker: &PacemakerState, name:
         };
         format!("bring {missing} back: the service starts once a replica is up to date{lost}")
     });
-    Some(ClosedGate { because, hint })
+    let awaited = missing_nodes(pacemaker, spec, volume).into_iter().next().filter(|_| can_recover).cloned();
+    Some(ClosedGate { because, hint, awaited })
 }
 
 pub(crate) fn list<'a>(nodes: impl Iterator<Item = &'a NodeName>) -> String {

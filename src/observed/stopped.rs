@@ -21,6 +21,8 @@ pub(crate) struct StoppedCluster {
     pub(crate) is_whole: bool,
     pub(crate) because: String,
     pub(crate) hint: String,
+    /// The command in the hint.
+    pub(crate) next: Next<'static>,
 }
 
 impl StoppedCluster {
@@ -36,9 +38,11 @@ impl StoppedCluster {
         };
         if markers.iter().any(|(node, _)| moving_nodes(cx, node).is_some()) {
             let hint = format!("unless a run is in progress, run {} to continue", cx.suggest(Next::Readdress));
-            return Some(Self { is_whole, because: format!("{stopped} stopped for a change of addresses"), hint });
+            let because = format!("{stopped} stopped for a change of addresses");
+            return Some(Self { is_whole, because, hint, next: Next::Readdress });
         }
         let because = format!("{stopped} stopped on purpose");
-        Some(Self { is_whole, because, hint: format!("to start the cluster, run {}", cx.suggest(Next::StartCluster)) })
+        let next = Next::StartCluster;
+        Some(Self { is_whole, because, hint: format!("to start the cluster, run {}", cx.suggest(next)), next })
     }
 }

@@ -2,8 +2,9 @@
 
 use crate::desired::{Service, Spec, Volume};
 use crate::model::Roles;
-use crate::model::{Chapter, Instruction, LockstepStatus, NodeName, ServiceName, Status, VolumeName};
+use crate::model::{Chapter, Instruction, LockstepStatus, NodeName, Problem, ServiceName, Status, VolumeName};
 use crate::observed::PlanContext;
+use crate::report::problems::ProblemList;
 
 pub(crate) struct ReportRoles {
     pub(crate) problems: &'static [&'static dyn Problems],
@@ -29,6 +30,11 @@ pub(crate) trait Problems: Sync {
         Vec::new()
     }
 
+    /// The services that Pacemaker has started, but that do not work.
+    fn outages(&self, _: &PlanContext<'_>) -> Vec<Problem> {
+        Vec::new()
+    }
+
     /// Further reasons, which do not keep `node update` from running. See [`Status::standing_risks`].
     fn risks(&self, _: &PlanContext<'_>) -> Vec<String> {
         Vec::new()
@@ -42,7 +48,7 @@ pub(crate) trait Notices: Sync {
 
 pub(crate) trait StatusPart: Sync {
     /// Adds its own part of `status`, also if the cluster has no services.
-    fn add_status(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>);
+    fn add_status(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut ProblemList);
 }
 
 /// Another cluster manager than Pacemaker.
@@ -52,8 +58,8 @@ pub(crate) trait OtherManager: Sync {
         &self,
         cx: &PlanContext<'_>,
         status: &mut Status,
-        degraded: &mut Vec<String>,
-        unknown: &mut Vec<String>,
+        degraded: &mut ProblemList,
+        unknown: &mut ProblemList,
     ) -> bool;
 }
 
@@ -67,7 +73,7 @@ pub(crate) trait LockstepReport: Sync {
     fn replicas(&self, cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -> Option<LockstepStatus>;
 
     /// Adds why the cluster is degraded, and notices.
-    fn add_reasons(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>);
+    fn add_reasons(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut ProblemList);
 }
 
 /// The volumes in lockstep in the runbook.

@@ -23,6 +23,7 @@ mod plan_symbols;
 pub mod plan_text;
 mod progress;
 pub mod runbook;
+mod situation;
 pub mod snapshot_list;
 pub mod spec_versions;
 pub mod status;

@@ -2,13 +2,13 @@
 
 use jiff::Timestamp;
 
-use super::plan_text::heading;
+use super::situation::{write_row, write_situation};
 use super::text::{Paint, Piece, TextStyle, WrappedText, clean, format_age};
 use super::{drill, verification};
 use crate::model::{
     BackupStatus, BrickStatus, CertificateStatus, DrillStatus, FailoverStatus, FencedStatus, FencingStatus, Finding,
-    Health, Installed, LockstepStatus, ManagerStatus, MemberPhase, MemberStatus, MountStatus, NodeFailure, NodeName,
-    NodeStatus, PeerStatus, PoolView, QuorumDeviceStatus, ReplicaStatus, ServicePhase, ServiceStatus, Status,
+    Health, Impact, Installed, LockstepStatus, ManagerStatus, MemberPhase, MemberStatus, MountStatus, NodeFailure,
+    NodeName, NodeStatus, PeerStatus, PoolView, QuorumDeviceStatus, ReplicaStatus, ServicePhase, ServiceStatus, Status,
     VolumePhase, VolumeStatus, human_size,
 };
 
@@ -19,8 +19,11 @@ type Cell = (Paint, String);
 pub fn status(status: &Status, label: Option<&str>, style: TextStyle) -> String {
     let Status { nodes, pool, volumes, bricks, mounts, manager, backups, certificates, .. } = status;
     let mut page = WrappedText::new(style);
-    write_heading(&mut page, status, label);
-    write_problems(&mut page, status);
+    write_situation(&mut page, status, label);
+    if let Some(health) = unusual_health(status) {
+        write_row(&mut page, "Health", (Paint::Plain, health));
+    }
+    write_problems(&mut page, &status.because);
     page.blank_line();
     notices(status).for_each(|notice| write_notice(&mut page, &notice));
     if let Some(manager) = manager {
@@ -44,20 +47,20 @@ pub fn status(status: &Status, label: Option<&str>, style: TextStyle) -> String 
     page.finish()
 }
 
-pub(super) fn write_heading(page: &mut WrappedText, status: &Status, label: Option<&str>) {
-    let health = match status.health {
-        Health::Healthy => (Paint::Good, "healthy"),
-        Health::Degraded => (Paint::Bad, "degraded"),
-        Health::Unknown => (Paint::Warn, "unknown: parts of the cluster could not be checked"),
-    };
-    page.paragraph(0, 2, &[(Paint::Strong, &format!("{}:", heading(status.cluster.as_str(), label))), health]);
+/// The health decides the exit code, and is in the JSON and the metrics. `None` if the heading has the same word.
+fn unusual_health(status: &Status) -> Option<&'static str> {
+    match status.health {
+        Health::Healthy => (status.situation.severity != Impact::Healthy).then_some("healthy"),
+        Health::Degraded => Some("degraded"),
+        Health::Unknown => Some("unknown: parts of the cluster could not be checked"),
+    }
 }
 
-pub(super) fn write_problems(page: &mut WrappedText, status: &Status) {
-    if !status.because.is_empty() {
+pub(super) fn write_problems(page: &mut WrappedText, problems: &[String]) {
+    if !problems.is_empty() {
         page.blank_line();
     }
-    for problem in &status.because {
+    for problem in problems {
         page.paragraph(0, 2, &[(Paint::Bad, "problem:"), (Paint::Plain, problem)]);
     }
 }
@@ -115,6 +118,8 @@ fn write_manager(page: &mut WrappedText, manager: &ManagerStatus) {
                     plain(format!("{}.{} s", ms / 1000, ms % 1000 / 100))
                 }
                 Some(FencingStatus { has_worked: true, .. }) => plain("works"),
+                // Only Pacemaker has the record of the tests.
+                Some(_) if quorate.is_none() => unknown(),
                 Some(_) => (Paint::Warn, "untested".to_owned()),
                 None => plain("-"),
             },
@@ -351,7 +356,7 @@ fn wrapped(text: &str, width: usize) -> Vec<String> {
 #[cfg(test)]
 pub(crate) mod tests {
     use super::*;
-    use crate::model::{AbsPath, ClusterName, Impact, MountName, Remedy, Situation, VolumeName};
+    use crate::model::{AbsPath, ClusterName, MountName, Remedy, Situation, VolumeName};
 
     /// The status of a cluster with one unreachable node.
     pub(crate) fn degraded() -> Status {
@@ -380,8 +385,8 @@ pub(crate) mod tests {
             health: Health::Degraded,
             situation: Situation {
                 severity: Impact::AtRisk,
-                effect: "the volumes work".into(),
-                cause: Some("node02 is off or unreachable".into()),
+                effect: "volume data00 is running".into(),
+                cause: Some("node02 is off or disconnected".into()),
                 action: Some(Remedy { advice: "check the power and the network of node02".into(), command: None }),
                 other_problems: Vec::new(),
             },
@@ -457,7 +462,11 @@ pub(crate) mod tests {
     #[test]
     fn a_status_shows_the_overall_health_and_a_table_for_each_type_of_object() {
         insta::assert_snapshot!(status(&degraded(), Some("simulated"), TextStyle::plain()), @r"
-        cluster01 (simulated): degraded
+        cluster01 (simulated): at risk
+          Effect    volume data00 is running
+          Cause     node02 is off or disconnected
+          Action    check the power and the network of node02
+          Health    degraded
 
         problem: node02 cannot be reached: no route to host
         problem: data00 has 12 entries to heal

@@ -1,20 +1,20 @@
-//! The short text output of `status`: services, nodes, storage and backups in plain words, then problems and notices.
+//! The short text output of `status`: the situation, then services, nodes, storage and backups in plain words, then the
+//! other problems and the notices.
 
 use std::collections::BTreeSet;
 
 use super::node_lists::list;
 use super::plan_text::heading;
-use super::status::{notices, write_heading, write_notice, write_problems};
+use super::situation::{write_row, write_situation};
+use super::status::{notices, write_notice, write_problems};
 use super::text::{Paint, TextStyle, WrappedText, format_age};
 use crate::model::{
-    BackupStatus, BrickStatus, FailoverStatus, MemberPhase, Next, NodeFailure, NodeStatus, ServicePhase, ServiceStatus,
-    SpecArguments, Status, VolumePhase, VolumeStatus, human_size,
+    BackupStatus, BrickStatus, FailoverStatus, Impact, MemberPhase, Next, NodeFailure, NodeStatus, ServicePhase,
+    ServiceStatus, SpecArguments, Status, VolumePhase, VolumeStatus, human_size,
 };
 
 /// Reminders are left out if the output would have more lines than this.
 const MAX_LINES: usize = 15;
-/// The column after the titles.
-const BODY: usize = 12;
 
 type State = (Paint, String);
 
@@ -28,17 +28,25 @@ pub fn summary(status: &Status, label: Option<&str>, arguments: &SpecArguments, 
         page.line(0, &[(Paint::Strong, &name), (Paint::Strong, ": "), (Paint::Warn, &text)]);
         return page.finish();
     }
-    write_heading(&mut page, status, label);
+    write_situation(&mut page, status, label);
+    if status.situation.severity != Impact::Healthy {
+        page.blank_line();
+    }
     let services = status.manager.iter().flat_map(|manager| &manager.services);
     write_rows(&mut page, "Services", grouped(services.map(|it| (it.name.as_str(), service(status, it)))));
     write_rows(&mut page, "Nodes", grouped(status.nodes.iter().map(|it| (it.name.as_str(), node(status, it)))));
     let volumes = grouped(status.volumes.iter().map(|it| (it.name.as_str(), volume(status, it))));
     write_rows(&mut page, "Storage", volumes.chain(fullest(status)));
     write_rows(&mut page, "Backups", backups(status));
-    write_problems(&mut page, status);
+    write_problems(&mut page, &status.situation.other_problems);
     let details = arguments.command("status -v");
     if !status.because.is_empty() {
-        let hint = format!("to plan repairs, run {}; for details, run `{details}`", arguments.suggest(Next::Plan));
+        if status.situation.other_problems.is_empty() {
+            page.blank_line();
+        }
+        let repairs = format!("to plan repairs, run {}; ", arguments.suggest(Next::Plan));
+        let repairs = if status.situation.action.is_none() { &repairs } else { "" };
+        let hint = format!("{repairs}for details, run `{details}`");
         page.paragraph(0, 2, &[(Paint::Help, "hint:"), (Paint::Plain, &hint)]);
     }
     with_notices(&page, status, &details)
@@ -76,8 +84,7 @@ fn past_failures(status: &Status) -> impl Iterator<Item = String> {
 
 fn write_rows(page: &mut WrappedText, title: &str, rows: impl IntoIterator<Item = State>) {
     for (index, (paint, text)) in rows.into_iter().enumerate() {
-        let title = format!("  {:1$}", if index == 0 { title } else { "" }, BODY - 2);
-        page.titled_paragraph(&title, BODY + 2, &[(paint, &text)]);
+        write_row(page, if index == 0 { title } else { "" }, (paint, &text));
     }
 }
 
@@ -216,18 +223,22 @@ mod tests {
 
     #[test]
     fn problems_and_notices_differ_without_colours() {
-        insta::assert_snapshot!(text(&degraded()), @r"
-        cluster01: degraded
+        let mut status = degraded();
+        status.situation.other_problems.push("a certificate has expired".to_owned());
+        insta::assert_snapshot!(text(&status), @r"
+        cluster01: at risk
+          Effect    volume data00 is running
+          Cause     node02 is off or disconnected
+          Action    check the power and the network of node02
+
           Nodes     node01: online
                     node02: no answer
           Storage   data00: unknown on node02
                     5.1 GiB of 60 GiB free
           Backups   nightly: 2h ago
 
-        problem: node02 cannot be reached: no route to host
-        problem: data00 has 12 entries to heal
-        hint: to plan repairs, run `bricklayer plan`; for details, run
-          `bricklayer status -v`
+        problem: a certificate has expired
+        hint: for details, run `bricklayer status -v`
 
         notice: brick node01:/glvol00/brick is nearly full (5.1 GiB of 60 GiB free)
         ");
@@ -236,6 +247,7 @@ mod tests {
     #[test]
     fn only_reminders_are_left_out_to_save_lines() {
         let mut status = Status { health: Health::Healthy, because: Vec::new(), notices: Vec::new(), ..degraded() };
+        status.situation.severity = Impact::Healthy;
         status.remind((1..=20).map(|number| format!("reminder {number}")));
         status.notices.push("a disk fails".to_owned());
         let short = text(&status);

@@ -7,6 +7,7 @@ mod names;
 mod office;
 mod options;
 mod sections;
+mod situations;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;

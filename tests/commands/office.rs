@@ -58,8 +58,9 @@ fn a_healthy_pair_has_15_lines_and_a_reinstalled_node_one_command() {
     folder.run("simulate pass 2m", 0);
     let assert_one_command = || {
         let status = stdout_on_one_line(&folder.run("status", 2), 2);
-        let problem = "problem: node02 is a new machine, and not yet part of the cluster: run";
-        assert_eq!(status.matches(&format!("{problem} `bricklayer node replace node02`")).count(), 1, "{status}");
+        assert!(status.contains("Cause node02 is a new machine") && !status.contains("problem:"), "{status}");
+        assert_eq!(status.matches("bricklayer node replace node02").count(), 1, "{status}");
+        let status = stdout_on_one_line(&folder.run("status -v", 2), 2);
         assert!(status.contains("service wiki runs on one replica"), "{status}");
         for wrong in ["bricklayer apply", "peer detach", "does not answer", "no report", "(problem)"] {
             assert!(!status.contains(wrong), "{wrong}\n{status}");

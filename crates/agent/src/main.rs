@@ -47,11 +47,20 @@ fn run(arguments: &[&str]) -> Result<()> {
         ["image", rest @ ..] => image::main(rest),
         ["rehearse", rest @ ..] => rehearsal::main(rest),
         ["resync", rest @ ..] => resync::main(rest),
+        ["situation"] => print_situation(),
         ["verify", rest @ ..] => verify::main(rest),
         ["version"] => {
             say!("{VERSION}");
             Ok(())
         }
-        _ => fail!("usage: bricklayer-agent lockstep|image|rehearse|verify|version"),
+        _ => fail!("usage: bricklayer-agent lockstep|image|rehearse|situation|verify|version"),
     }
+}
+
+/// The notifier describes the cluster on the standard input, as JSON.
+fn print_situation() -> Result<()> {
+    let invalid = |error| Kind::Other.because(format_args!("the description of the cluster is not valid: {error}"));
+    let picture = serde_json::from_reader(std::io::stdin().lock()).map_err(invalid)?;
+    say!("{}", serde_json::to_string(&situation::derive(&picture)).map_err(invalid)?);
+    Ok(())
 }

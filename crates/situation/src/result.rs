@@ -11,9 +11,9 @@ pub struct Situation {
     pub severity: Impact,
     /// What users notice: `db and files are down`.
     pub effect: String,
-    /// The most important cause. Null if the cluster is healthy.
+    /// The most important cause. Null if there is no problem.
     pub cause: Option<String>,
-    /// What to do first. Null if there is nothing to do.
+    /// What to do first. Null if there is nothing to do, or if the cause already says it.
     pub action: Option<Remedy>,
     /// The problems that do not follow from the cause, one sentence each.
     pub other_problems: Vec<String>,
@@ -30,7 +30,7 @@ pub enum Impact {
     Stopped,
     /// The services work, but a further fault can stop them or lose data.
     AtRisk,
-    /// It is not known whether the services work.
+    /// It is not known whether the services work, or whether they are at risk.
     #[default]
     Unknown,
     /// A service that should run does not work.

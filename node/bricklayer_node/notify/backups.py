@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from ..commands import one_line
-from .findings import EXPECTED_SECONDS, RECOVERY_SECONDS, SLOW_SECONDS, Announcement, Finding, Site, fine
+from .findings import EXPECTED_SECONDS, RECOVERY_SECONDS, SLOW_SECONDS, Announcement, Finding, Site, fault, fine
 
 LONGEST_ARCHIVE_LAG = 180
 
@@ -39,7 +39,8 @@ class BackupReport:
         if is_mounted and 0 < (last or self.time("since")) < self.time("now") - 2 * period:
             reason = reason or "it is overdue"
         if reason:
-            yield Finding(key, f"{key} fails on {self.site.node}: {reason}; {self.hint('run')}", delay=RECOVERY_SECONDS)
+            kind = fault("backupFails", backup=self.name, reason=reason)
+            yield Finding(key, f"{key} fails on {self.site.node}: {reason}", delay=RECOVERY_SECONDS, fault=kind)
         elif "active" in self.rows and last and self.disproves_failure(last):
             yield fine(key, f"{key} works")
 
@@ -53,16 +54,16 @@ class BackupReport:
         name, node = self.name, self.site.node
         if reason := self.failure("repository"):
             text = f"{node} cannot use the repository of backup {name}: {reason}"
-            return Finding(f"repository {name} {node}", text, delay=SLOW_SECONDS, causes=[f"backup {name}"])
+            causes, kind = [f"backup {name}"], fault("backupSymptom", backup=name)
+            return Finding(f"repository {name} {node}", text, delay=SLOW_SECONDS, causes=causes, fault=kind)
         return fine(f"repository {name} {node}", f"{node} can use the repository of backup {name}")
 
     def archive(self) -> Finding:
         key, (lag, gap) = f"the archive of backup {self.name}", self.rows["active"][2:4]
         if lag != "-" and int(lag) > LONGEST_ARCHIVE_LAG:
             causes = [f"backup {self.name}"] if self.failure("repository") else []
-            return Finding(
-                key, f"{key} is stuck: new changes cannot be restored", delay=RECOVERY_SECONDS, causes=causes
-            )
+            text, kind = f"{key} is stuck: new changes cannot be restored", fault("backupSymptom", backup=self.name)
+            return Finding(key, text, delay=RECOVERY_SECONDS, causes=causes, fault=kind)
         # The node starts a full backup itself.
         if gap == "yes":
             return Finding(key, f"{key} has a gap; {self.hint('run')}", delay=EXPECTED_SECONDS)

@@ -11,13 +11,14 @@ from contextlib import closing, suppress
 from email.message import EmailMessage
 from email.utils import formatdate
 from pathlib import Path
+from typing import NamedTuple
 
 from ..commands import one_line
 from ..files import read_json
 from .connections import MailServer, tls_context
 from .ledger import Message
 from .payloads import header_text
-from .webhooks import post
+from .webhooks import RefusalError, post
 
 
 def smtp_reply(code: int, reply: bytes | str) -> str:
@@ -26,6 +27,14 @@ def smtp_reply(code: int, reply: bytes | str) -> str:
 
 def refusal(recipients: Mapping[str, tuple[int, bytes]]) -> str:
     return f"the server refuses {', '.join(recipients)}: {smtp_reply(*next(iter(recipients.values())))}"
+
+
+class Receipt(NamedTuple):
+    is_delivered: bool
+    # What has failed. A mail can be delivered to only some of its recipients.
+    reason: str
+    # Whether the server has read the message, and may accept another one.
+    is_refused: bool = False
 
 
 class Channel:
@@ -41,13 +50,12 @@ class Channel:
         self.secrets += [value, base64.b64encode(value.encode()).decode()]
         return value
 
-    def send(self, message: Message, blocks_others: bool = False) -> tuple[bool, str]:
-        """Returns whether the channel is done with the message, and what has failed."""
+    def send(self, message: Message) -> Receipt:
+        is_refused = False
         try:
             is_done, reason = True, self.mail(message) if self.settings["kind"] == "mail" else self.post(message)
         except smtplib.SMTPResponseException as error:
-            # A spam filter may never accept this text.
-            is_done = blocks_others and isinstance(error, smtplib.SMTPDataError) and error.smtp_code >= 500
+            is_done, is_refused = False, isinstance(error, smtplib.SMTPDataError)
             reason = smtp_reply(error.smtp_code, error.smtp_error)
         except smtplib.SMTPRecipientsRefused as error:
             is_done, reason = False, refusal(error.recipients)
@@ -55,12 +63,13 @@ class Channel:
             is_done, reason = False, f"the certificate of the server is not valid: {error.verify_message}"
         except OSError as error:
             is_done, reason = False, str(error) or type(error).__name__
+            is_refused = isinstance(error, RefusalError)
         except (ValueError, http.client.HTTPException):
             # Their messages can quote the URL.
             is_done, reason = False, "the address is not valid, or the server uses another protocol"
         for secret in filter(None, self.secrets):
             reason = reason.replace(secret, "***")
-        return is_done, one_line(reason)
+        return Receipt(is_done, one_line(reason), is_refused)
 
     def mail(self, message: Message) -> str:
         settings, mail = self.settings, EmailMessage()

@@ -11,7 +11,7 @@ from ..files import age_of, read_text
 from .channels import Channel
 from .delivery import send_all
 from .findings import Site
-from .ledger import Ledger, Message
+from .ledger import Message
 from .rounds import Round
 from .system import SETTINGS
 
@@ -43,8 +43,8 @@ def test() -> None:
     site = read_site()
     body = f"{site.node} can reach you. There is nothing to do.\n"
     message = Message.unlisted(f"{site.cluster}: test from {site.node}", body)
-    for channel, (_, reason) in send_all(dict.fromkeys(read_channels(), message), Ledger()).items():
-        print(channel.name, reason or "-", sep="\t")
+    for channel, receipt in send_all(dict.fromkeys(read_channels(), message)).items():
+        print(channel.name, receipt.reason or "-", sep="\t")
 
 
 def main(command: str) -> None:

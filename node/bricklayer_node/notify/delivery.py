@@ -7,7 +7,7 @@ from contextlib import suppress
 from functools import partial
 
 from ..files import replace_file
-from .channels import Channel
+from .channels import Channel, Receipt
 from .ledger import Ledger, Message
 from .system import STORED, VOLATILE, in_children
 
@@ -19,11 +19,10 @@ LONGEST_BACKOFF = 600
 HEARTBEAT_SECONDS = 50
 
 
-def send_all(messages: dict[Channel, Message], ledger: Ledger) -> dict[Channel, tuple[bool, str]]:
-    tasks = {f"send.{it.name}": partial(it.send, messages[it], len(ledger.waiting(it.name)) > 1) for it in messages}
-    outcomes = in_children(tasks, SEND_SECONDS)
-    results = {channel: value or (False, error) for channel, (value, error) in zip(messages, outcomes.values())}
-    for channel, (_, reason) in results.items():
+def send_all(messages: dict[Channel, Message]) -> dict[Channel, Receipt]:
+    outcomes = in_children({f"send.{it.name}": partial(it.send, messages[it]) for it in messages}, SEND_SECONDS)
+    results = {it: Receipt(*value or (False, error)) for it, (value, error) in zip(messages, outcomes.values())}
+    for channel, (_, reason, _) in results.items():
         failure = VOLATILE / f"failed.{channel.name}"
         if reason:
             replace_file(failure, reason)
@@ -38,9 +37,12 @@ def send_all(messages: dict[Channel, Message], ledger: Ledger) -> dict[Channel, 
 class Courier:
     """The author of a message tries first. Then the nodes take turns, because only one may have a working network."""
 
-    def __init__(self, ledger: Ledger, arrivals: dict[str, float], retries: dict[str, tuple[float, float]]) -> None:
+    def __init__(
+        self, ledger: Ledger, arrivals: dict[str, float], retries: dict[str, tuple[float, float]], expects_alarm: bool
+    ) -> None:
         # `retries` has the time of the next attempt, and the last backoff.
         self.ledger, self.retries, self.now = ledger, retries, time.monotonic()
+        self.expects_alarm = expects_alarm
         self.arrivals = {it.id: arrivals.get(it.id, self.now) for it in ledger.messages}
 
     def is_ready(self, channel: Channel) -> bool:
@@ -53,21 +55,38 @@ class Courier:
 
     def deliver(self, channels: list[Channel], node: str, nodes: list[str], posted: Message | None) -> None:
         has_turn = 0 <= time.time() % (TURN_SECONDS * len(nodes)) - TURN_SECONDS * nodes.index(node) < SEND_SECONDS
+        # A new message does not inherit the backoff of an older one.
+        for name in posted.awaited_by if posted else ():
+            self.retries.pop(name, None)
         chosen = {}
         for channel in filter(self.has_work, channels):
             if channel.is_heartbeat:
                 chosen[channel] = Message.unlisted("", "")
                 continue
             oldest = self.ledger.waiting(channel.name)[0]
-            if oldest == posted or (has_turn and self.now - self.arrivals[oldest.id] > TURN_SECONDS):
+            # After a power cut, this node may not know that another one has delivered an all-clear.
+            is_outdated = self.expects_alarm and not any(it.is_alarm for it in self.ledger.waiting(channel.name))
+            is_due = has_turn and self.now - self.arrivals[oldest.id] > TURN_SECONDS and not is_outdated
+            if oldest == posted or is_due:
                 chosen[channel] = oldest
-        for channel, (is_done, reason) in send_all(chosen, self.ledger).items():
+        receipts = self.send(chosen)
+        # If the newest message gets through, the refusal was about the text. That message has all that is still open.
+        refused = (it for it in chosen if receipts[it].is_refused and not it.is_heartbeat)
+        waiting = {it: self.ledger.waiting(it.name) for it in refused}
+        receipts.update(self.send({it: messages[-1] for it, messages in waiting.items() if len(messages) > 1}))
+        for channel, receipt in receipts.items():
             backoff = min(max(2 * self.retries.pop(channel.name, (0, 0))[1], TURN_SECONDS), LONGEST_BACKOFF)
             if channel.is_heartbeat:
                 self.retries[channel.name] = (self.now + HEARTBEAT_SECONDS, 0)
-            elif is_done:
-                self.ledger.mark_delivered(chosen[channel], channel.name)
+            elif receipt.is_delivered:
+                for message in waiting.get(channel, [chosen[channel]]):
+                    self.ledger.mark_delivered(message, channel.name)
             else:
                 self.retries[channel.name] = (self.now + backoff, backoff)
-            if reason:
-                print(f"the delivery to {channel.name} has failed: {reason}")
+
+    def send(self, messages: dict[Channel, Message]) -> dict[Channel, Receipt]:
+        receipts = send_all(messages)
+        for channel, receipt in receipts.items():
+            if receipt.reason:
+                print(f"the delivery to {channel.name} has failed: {receipt.reason}")
+        return receipts

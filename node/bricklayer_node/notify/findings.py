@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 # Longer than the period of the timer, so that the findings of all nodes end up in one message.
@@ -27,14 +27,29 @@ class Finding(NamedTuple):
     # The keys of the problems that explain this one.
     causes: Sequence[str] = ()
     can_be_planned: bool = False
+    # Its kind, from which `crates/situation` derives the advice. Without one, the text must have its own.
+    fault: Mapping[str, object] | None = None
 
     def headline(self) -> str:
-        return re.split("[:;] ", self.text)[0]
+        return headline(self.text)
 
     def service(self) -> str:
         """Empty unless it is about a service."""
         kind, _, name = self.key.partition(" ")
         return name if kind in ("service", "move", "failure") else ""
+
+
+def headline(text: str) -> str:
+    return re.split("[:;] ", text)[0]
+
+
+def fault(kind: str, **fields: object) -> Mapping[str, object]:
+    """`crates/situation/src/picture.rs` lists the kinds and their fields."""
+    return {"kind": kind, **fields}
+
+
+def node_fault(node: str, state: str) -> Mapping[str, object]:
+    return fault("node", node=node, state=state)
 
 
 def fine(key: str, text: str) -> Finding:
@@ -55,8 +70,14 @@ class Site(NamedTuple):
     # Whether the nodes have bricklayer and the spec.
     has_controls: bool = False
 
+    def arguments(self) -> str:
+        return "" if self.has_controls or not self.spec else f" {self.spec}"
+
     def command(self, words: str) -> str:
-        return f"`bricklayer {words} {'' if self.has_controls else self.spec}".rstrip() + "`"
+        return f"`bricklayer {words}{self.arguments()}`"
+
+    def spec_file(self) -> str:
+        return "/etc/bricklayer/controls/spec/bricklayer.yaml" if self.has_controls else self.spec or "bricklayer.yaml"
 
     def place(self) -> str:
         """Where the commands work."""

@@ -21,6 +21,11 @@ class Work(Enum):
     def explains(self, problem: Finding) -> bool:
         return self == Work.DRILL or (self == Work.CHANGE and problem.can_be_planned)
 
+    def unplanned(self, events: list[Finding]) -> list[Finding]:
+        """The work does not explain a crash, and so none of its consequences either."""
+        crashes = {it.key for it in events if not self.explains(it)}
+        return [it for it in events if not self.explains(it) or crashes.intersection(it.causes)]
+
 
 class Review:
     """Compares the findings of one round with the ledger. `since` has the start of each difference, and is updated."""
@@ -69,9 +74,16 @@ class Review:
         for key, headline in changed.items():
             self.ledger.note(key, headline)
         for cause in begun:
-            begun.extend(it for it in self.new if cause.key in it.causes and it not in begun)
+            begun.extend(it for it in self.new if cause.key in (it.key, *it.causes) and it not in begun)
         lasting = [self.current(key, text) for key, text in self.ledger.announced().items() if key not in changed]
-        return News(begun, ended, lasting)
+        present = [it for it in self.findings if not it.is_fine]
+        # What planned work causes must not spoil an all-clear, unless a service is down.
+        if not begun and not lasting and not any(it.key == f"service {it.service()}" for it in present):
+            present = []
+        return News(begun, ended, lasting, present + [it for it in lasting if not it.is_fine and it not in present])
+
+    def expects_alarm(self) -> bool:
+        return any(not it.is_fine for it, _ in self.changes)
 
     def current(self, key: str, headline: str) -> Finding:
         """What an announced problem looks like now. A node that was fenced may be back, or offline once more."""

@@ -41,6 +41,8 @@ class Ledger:
         self.problems[key] = (self.problems.get(key, (0, ""))[0] + 1, headline)
 
     def post(self, title: str, body: str, is_alarm: bool, channels: list[str]) -> Message:
+        # An all-clear that arrives this late, or for the second time after a boot, would mislead.
+        self.add([it._replace(awaited_by=[]) for it in self.messages if is_alarm and not it.is_alarm])
         serial = max((it.serial for it in self.messages), default=0) + 1
         self.add([Message(serial, uuid.uuid4().hex, title, body, is_alarm, channels)])
         return self.messages[-1]

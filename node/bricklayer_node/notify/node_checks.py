@@ -17,7 +17,7 @@ from ..pacemaker import Cluster
 from ..snapshots import RUN, mounted_volumes
 from ..supervisor.probes import probe, read_checks
 from .backups import BackupReport
-from .findings import RECOVERY_SECONDS, SLOW_SECONDS, Announcement, Finding, Site, fine
+from .findings import RECOVERY_SECONDS, SLOW_SECONDS, Announcement, Finding, Site, fault, fine
 from .snapshots import snapshot_findings
 from .system import in_children
 
@@ -52,9 +52,11 @@ def brick_runs(pid_file: Path) -> bool:
     return False
 
 
-def used_percent(path: Path) -> float:
+def usage(path: Path) -> tuple[float, int]:
+    """The used percent of its blocks or inodes, and the free bytes in whole MiB, so that a report rarely changes."""
     room = os.statvfs(path)
-    return 100 - 100 * min(room.f_bavail / room.f_blocks, room.f_favail / room.f_files if room.f_files else 1)
+    blocks, inodes = room.f_bavail / room.f_blocks, room.f_favail / room.f_files if room.f_files else 1
+    return 100 - 100 * min(blocks, inodes), room.f_bavail * room.f_frsize >> 20 << 20 if inodes else 0
 
 
 class NodeChecks:
@@ -73,17 +75,21 @@ class NodeChecks:
                 findings += [fine(key, f"{node} can check its {name}"), *(Finding(*row) for row in rows)]
         return findings
 
-    def room(self, path: Path, name: str, hint: str, limits: tuple[int, ...]) -> Iterator[Finding]:
-        used = used_percent(path)
+    def room(self, path: Path, name: str, kind: Mapping[str, object], limits: tuple[int, ...]) -> Iterator[Finding]:
+        used, free = usage(path)
+        kind = {**kind, "free": free}
         for limit in limits:
             key = f"{name} above {limit}"
             if used > limit:
-                yield Finding(key, f"{name} is {int(used)}% full; {hint}")
+                yield Finding(key, f"{name} is {int(used)}% full", fault=kind)
             # A disk that hovers around its limit must not send one message after the other.
             elif key in self.announced and used > limit - (100 - limit) / 5:
-                yield Finding(key, f"{name} is still nearly full")
+                yield Finding(key, f"{name} is still nearly full", fault=kind)
             else:
                 yield fine(key, f"{name} is less than {limit}% full")
+
+    def failing_disk(self, key: str, error: str) -> Finding:
+        return Finding(key, error, fault=fault("diskFailing", node=self.site.node, error=error))
 
     def disks(self) -> Iterator[Finding]:
         paths = [path for _, path, _ in own_bricks() if path.exists()] + [Path("/var/lib"), Path("/var/log")]
@@ -93,9 +99,9 @@ class NodeChecks:
             # An image has reserved all that it needs.
             can_grow = any(not (path / ".bricklayer-image").exists() for path in roots if roots[path] == mount)
             limits = (NEARLY_FULL_PERCENT, FULL_PERCENT) if can_grow else (FULL_PERCENT,)
-            yield from self.room(mount, name, f"grow it, or find large files with `du -hxd 3 {mount}` there", limits)
+            yield from self.room(mount, name, fault("diskFull", node=self.site.node, path=str(mount)), limits)
             if os.statvfs(mount).f_flag & os.ST_RDONLY:
-                yield Finding(name, f"{name} is read-only; look for disk errors with `dmesg` there")
+                yield self.failing_disk(name, f"{name} is read-only")
             else:
                 yield fine(name, f"{name} is writable")
 
@@ -106,8 +112,7 @@ class NodeChecks:
             volume, (is_recent, error) = folder.name, read_event(folder / "disk")
             disks, _, what = error.partition(" ")
             if error and (is_recent or any(Path(f"/run/bricklayer/lockstep-{volume}/defects").glob("*"))):
-                hint = f"check it with `dmesg` there, and run {status}"
-                yield Finding(f"disk {volume} {node}", f"disk {disks} on {node} {what}; {hint}", delay=10)
+                yield self.failing_disk(f"disk {volume} {node}", f"disk {disks} on {node} {what}")._replace(delay=10)
             else:
                 yield fine(f"disk {volume} {node}", f"the disk of volume {volume} on {node} has no new errors")
             is_recent, place = read_event(folder / "loss")
@@ -118,13 +123,13 @@ class NodeChecks:
                 yield fine(f"loss {volume} {node}", f"volume {volume} has lost no further data")
 
     def images(self) -> Iterator[Finding]:
-        hint = f"raise its `size` or `storage` in the spec, and run {self.site.command('apply')}"
         paths = {Path(it.source): Path(it.path) for it in reversed(mounts())}
         images = {device.name: path for device, path in paths.items() if device.parent == Path("/dev/bricklayer")}
         images.update({volume: RUN / f"image-{volume}/top" for volume in mounted_volumes().values()})
         for volume, path in sorted(images.items()):
+            kind = fault("storageFull", volume=volume)
             with suppress(OSError):
-                yield from self.room(path, f"the image on volume {volume}", hint, (NEARLY_FULL_PERCENT, FULL_PERCENT))
+                yield from self.room(path, f"the image on volume {volume}", kind, (NEARLY_FULL_PERCENT, FULL_PERCENT))
 
     def snapshots(self) -> Iterator[Finding]:
         for volume in sorted(mounted_volumes().values()):
@@ -141,14 +146,15 @@ class NodeChecks:
             if Path("/var/lib/bricklayer/lockstep", volume, "record").exists():
                 continue
             if not brick_runs(pid_file):
-                text = f"volume {volume} lacks its brick on {self.site.node}; run {self.site.command('apply')}"
-                yield Finding(key, text, causes=[f"node {self.site.node}"], can_be_planned=True)
+                node = self.site.node
+                text, kind = f"volume {volume} lacks its brick on {node}", fault("brickDown", node=node, volume=volume)
+                yield Finding(key, text, causes=[f"node {node}"], can_be_planned=True, fault=kind)
                 continue
             with os.scandir(path / ".glusterfs/indices/xattrop") as entries:
                 is_healed = all(it.name.startswith("xattrop-") for it in entries)
             if not is_healed and not cluster.drained:
-                text = f"a replica of volume {volume} is stale; run {self.site.command(f'volume heal {volume}')}"
-                yield Finding(key, text, delay=SLOW_SECONDS, causes=causes, can_be_planned=True)
+                text, kind = f"a replica of volume {volume} is stale", fault("stale", volume=volume)
+                yield Finding(key, text, delay=SLOW_SECONDS, causes=causes, can_be_planned=True, fault=kind)
             elif is_healed and cluster.online == set(cluster.nodes):
                 yield fine(key, f"all bricks of volume {volume} are up to date")
 
@@ -213,6 +219,7 @@ class NodeChecks:
         for (resource, name), (answer, error) in zip(doubtful.items(), in_children(probes, CHECK_SECONDS).values()):
             result, _, reason = (answer or f"failed\t{error}").partition("\t")
             if result != "passed":
-                restart = self.site.command(f"service restart {name}")
-                text = f"service {name} fails its check: {resource} on {self.site.node} ({reason}); "
-                yield Finding(f"service {name}", f"{text}after a repair, run {restart}", delay=RECOVERY_SECONDS)
+                reason = f"{resource} on {self.site.node} ({reason})"
+                kind = fault("unresponsive", service=name, reason=f"the check of {reason} fails")
+                text = f"service {name} fails its check: {reason}"
+                yield Finding(f"service {name}", text, delay=RECOVERY_SECONDS, fault=kind)

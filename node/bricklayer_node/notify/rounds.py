@@ -21,6 +21,7 @@ from .ledger import Ledger, Message
 from .node_checks import NodeChecks
 from .peers import Report, fetch_reports, is_watched_by_others, publish
 from .service_checks import ServiceChecks
+from .situation import derive
 from .system import STORED, VOLATILE, in_children
 
 MARKERS = Path("/var/lib/bricklayer")
@@ -99,7 +100,7 @@ class Round:
         self.exchange()
         review = None if is_out else self.review()
         posted = self.announce(review) if review else None
-        courier = Courier(self.ledger, memory.arrivals, memory.retries)
+        courier = Courier(self.ledger, memory.arrivals, memory.retries, bool(review and review.expects_alarm()))
         courier.deliver(self.channels, site.node, sorted(self.reports), posted)
         memory.arrivals = courier.arrivals
         self.share()
@@ -139,13 +140,13 @@ class Round:
     def review(self) -> Review:
         memory, work = self.memory, planned_work()
         if self.cluster and self.cluster.has_dc:
-            new = find_events(self.cluster, memory.seen, memory.owners, memory.started)
-            memory.events += [it for it in new if not work.explains(it)]
+            new = list(find_events(self.cluster, memory.seen, memory.owners, memory.started))
+            memory.events += [it for it in work.unplanned(memory.events + new) if it in new]
         announced = self.ledger.announced().keys()
         memory.events = [it for it in memory.events if announced.isdisjoint([it.key, *it.causes])]
         reported = [it for _, report in sorted(self.reports.items()) for it in report.findings]
         if self.cluster:
-            memory.events = list(map(ServiceChecks(self.cluster, self.site, reported).explained, memory.events))
+            memory.events = list(map(ServiceChecks(self.cluster, reported).explained, memory.events))
         awaited = awaited_nodes(self.cluster) if self.cluster else []
         findings = [*memory.events, *check_cluster(self.cluster, self.site, time.time(), reported, awaited), *reported]
         return Review(self.ledger, findings, work, memory.since, time.monotonic())
@@ -156,7 +157,8 @@ class Round:
         news = review.announce(HEAD_START * (members.index(self.site.node) if self.cluster else 1))
         if not news:
             return None
-        title, body = news.title(self.site), news.body(self.site, time.strftime("%F %T %Z"))
+        situation = derive(self.site, self.cluster, news.present)
+        title, body = news.title(self.site, situation), news.body(self.site, situation, time.strftime("%F %T %Z"))
         print(title)
         message = self.ledger.post(
             title, body, bool(news.begun), [it.name for it in self.channels if not it.is_heartbeat]

@@ -31,6 +31,12 @@ PUBLIC_WORDS = {
     "webhooks",
     "workflows",
 }
+# These say nothing about the message: a timeout, a rate limit, and a server that is away.
+BUSY = (408, 429, 502, 503, 504)
+
+
+class RefusalError(OSError):
+    """The server has answered with an error, which the length or a word of this message may have caused."""
 
 
 def endpoint(settings: dict[str, Any], address: str, token: str) -> SplitResult:
@@ -87,4 +93,4 @@ def post(settings: dict[str, Any], message: Message, address: str, token: str) -
                 secrets = [url.geturl(), token, *(it.rpartition(" ")[2] for it in logins.values())]
                 answer = quoted(response.read(ANSWER_BYTES), secrets)
     status = f"HTTP {response.status} {http.client.responses.get(response.status, '')}".rstrip()
-    raise OSError(f"{status}: {answer}" if answer else status)
+    raise (OSError if response.status in BUSY else RefusalError)(f"{status}: {answer}" if answer else status)

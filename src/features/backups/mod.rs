@@ -29,6 +29,7 @@ use crate::model::{Chapter, Findings, NodeName, Status, Step};
 use crate::observed::PlanContext;
 use crate::plan::planner::{Assessment, Planner};
 use crate::plan::roles::ClusterCheck;
+use crate::report::problems::ProblemList;
 use crate::report::roles::{Chapters, StatusPart};
 use crate::tools::node::NodeFacts;
 
@@ -67,7 +68,7 @@ impl ClusterCheck for Backups {
 }
 
 impl StatusPart for Backups {
-    fn add_status(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
+    fn add_status(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut ProblemList) {
         status::add(cx, status, degraded);
     }
 }

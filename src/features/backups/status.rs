@@ -10,46 +10,54 @@ use super::role::DatabaseBackup;
 use super::state::{self, BackupState};
 use super::{directory, losses, planner};
 use crate::desired::Exception;
-use crate::model::{BackupStatus, Findings, Next, NodeName, Observed, ServiceName, Status};
+use crate::model::{BackupStatus, Fault, Findings, Next, NodeName, Observed, Problem, ServiceName, Status};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
+use crate::report::problems::ProblemList;
 use crate::tools::node;
 
 /// The archive is late if a WAL file waits longer than this, in seconds. A server retries every minute.
 const LONGEST_LAG: u64 = 180;
 
-pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
+pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut ProblemList) {
     for job in Job::all(cx.spec) {
         let state = BackupState::observed(cx, &job, None);
         let repository = state.repository();
         let last_backup = repository.and_then(|report| report.backups.last()).map(|backup| backup.began);
         let verified = state.verified().filter(|_| !job.copies_live_database());
-        let mut problems = of_nodes(cx, &state);
+        let mut problems = of_nodes(cx, &job, &state);
         let local = state.reports().find(|(_, report)| report.is_local && directory::must_be_remote(&job).is_some());
-        problems.extend(local.map(|(node, _)| format!("its repository is on a disk of {node}; {}", directory::HINT)));
+        problems.extend(
+            local.map(|(node, _)| format!("its repository is on a disk of {node}; {}", directory::HINT).into()),
+        );
         problems.extend(of_data(cx, &job, &state, last_backup));
-        problems.extend(failure(&state, |it| it.backup_failure.as_ref(), last_backup, "the last backup"));
+        let failed = failure(&state, |it| it.backup_failure.as_ref(), last_backup, "the last backup");
+        problems.extend(failed.map(|text| failing(&job, text)));
         let tested = verified.max(state.partial_test().map(|it| it.at));
-        problems.extend(failure(&state, |it| it.verify_failure.as_ref(), tested, "the last verification"));
-        problems.extend(repository.and_then(|report| report.damage.as_ref()).map(|it| damaged(cx, &job, it)));
+        problems.extend(
+            failure(&state, |it| it.verify_failure.as_ref(), tested, "the last verification").map(Problem::from),
+        );
+        problems.extend(repository.and_then(|report| report.damage.as_ref()).map(|it| damaged(cx, &job, it).into()));
         let mut notices = notices(cx, &job, &state);
         if let Some(restore) = state.mounted().and_then(|(_, report)| report.restore.as_ref()) {
             let lacks_files = matches!(restore.phase, RestorePhase::Swapping | RestorePhase::SwappingBack);
-            let list = if lacks_files { &mut problems } else { &mut notices };
-            list.push(unfinished(cx, &job, restore));
+            let text = unfinished(cx, &job, restore);
+            if lacks_files { problems.push(text.into()) } else { notices.push(text) }
         }
-        let is_first = last_backup.is_none() && problems.is_empty();
+        // A node that has not listed the repository, as after its boot, does not know the last backup.
+        let is_listed = repository.is_some() || state.active().is_some_and(|(_, it)| it.repository_failure.is_none());
+        let is_first = is_listed && last_backup.is_none() && problems.is_empty();
         status.backups.push(BackupStatus {
             name: job.name.clone(),
             source: job.source(),
             ok: if problems.is_empty() { last_backup.map(|_| true) } else { Some(false) },
-            checked: state.reports().map(|(_, report)| report.now).max(),
+            checked: state.reports().map(|(_, report)| report.now).max().filter(|_| is_listed),
             last_backup,
             verified,
             archive_lag_seconds: state.active().and_then(|(_, report)| report.active.as_ref()?.lag),
         });
         let named = |text: String| format!("backup {}: {text}", job.name);
-        degraded.extend(problems.into_iter().map(named));
+        degraded.extend(problems.into_iter().map(|it| Problem { text: named(it.text), ..it }));
         status.notices.extend(notices.into_iter().map(named));
         status.remind(is_first.then(|| named("the first backup is not complete yet".to_owned())));
     }
@@ -64,6 +72,15 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
         status.remind(uncovered.iter().map(|it| format!("{it}, or `exceptions: {{no-backup: \"the reason\"}}`")));
     }
     status.omitted.extend(omitted.0);
+}
+
+/// A reason why no new backup is made.
+fn failing(job: &Job<'_>, reason: String) -> Problem {
+    Fault::BackupFails { backup: job.name.to_string(), reason: reason.clone() }.because(reason)
+}
+
+fn symptom(job: &Job<'_>, text: String) -> Problem {
+    Fault::BackupSymptom { backup: job.name.to_string() }.because(text)
 }
 
 fn damaged(cx: &PlanContext<'_>, job: &Job<'_>, damage: &BackupDamage) -> String {
@@ -107,38 +124,40 @@ fn databases_without_backup(cx: &PlanContext<'_>) -> Vec<String> {
 }
 
 /// Each node must be able to continue the backups after a failover.
-fn of_nodes(cx: &PlanContext<'_>, state: &BackupState<'_>) -> Vec<String> {
+fn of_nodes(cx: &PlanContext<'_>, job: &Job<'_>, state: &BackupState<'_>) -> Vec<Problem> {
     let problem = |(node, report): &(&NodeName, Observed<NodeReport>)| match report {
         Observed::Known(report) if report.is_configured => {
             let failure = report.repository_failure.as_ref()?;
-            Some(format!("{node} cannot use the repository: {}", failure.message))
+            let text = format!("{node} cannot use the repository: {}", failure.message);
+            Some(if report.is_mounted { failing(job, text) } else { symptom(job, text) })
         }
         Observed::Known(_) | Observed::Pending(_) => {
-            Some(format!("it is not set up on {node}: run {}", cx.suggest(Next::Apply)))
+            Some(format!("it is not set up on {node}: run {}", cx.suggest(Next::Apply)).into())
         }
         // `status` already names a node that does not answer.
-        Observed::Unknown(why) => why.missing_node().is_none().then(|| format!("its state is unknown: {why}")),
+        Observed::Unknown(why) => why.missing_node().is_none().then(|| format!("its state is unknown: {why}").into()),
     };
     state.by_node.iter().filter_map(problem).collect()
 }
 
-fn of_data(cx: &PlanContext<'_>, job: &Job<'_>, state: &BackupState<'_>, last: Option<Timestamp>) -> Vec<String> {
+fn of_data(cx: &PlanContext<'_>, job: &Job<'_>, state: &BackupState<'_>, last: Option<Timestamp>) -> Vec<Problem> {
     let Some((_, NodeReport { active: Some(active), now, is_configured: true, .. })) = state.active() else {
-        return silent_database(cx, job, state).into_iter().collect();
+        return silent_database(cx, job, state).map(|text| failing(job, text)).into_iter().collect();
     };
     if state.is_of_other_data() {
         let (because, hint) = planner::other_data(cx, job);
-        return vec![format!("{because}; {hint}")];
+        return vec![format!("{because}; {hint}").into()];
     }
     let mut problems = Vec::new();
     if state.repository().is_none() {
-        problems.push(format!("its repository is not created yet: run {}", cx.suggest(Next::Apply)));
+        problems.push(symptom(job, format!("its repository is not created yet: run {}", cx.suggest(Next::Apply))));
     }
     if let Some(lag) = active.lag.filter(|lag| *lag > LONGEST_LAG) {
-        problems.push(format!("changes of the database have not been archived for {} minutes", lag / 60));
+        problems.push(symptom(job, format!("changes of the database have not been archived for {} minutes", lag / 60)));
     }
     if active.has_gap {
-        problems.push("the archive has a gap, so later changes cannot be restored until the next backup".to_owned());
+        let text = "the archive has a gap, so later changes cannot be restored until the next backup";
+        problems.push(symptom(job, text.to_owned()));
     }
     let configured = state.reports().filter_map(|(_, report)| report.configured_at).min();
     let overdue = |what: &str, period: u32, last: Option<Timestamp>| {
@@ -146,11 +165,12 @@ fn of_data(cx: &PlanContext<'_>, job: &Job<'_>, state: &BackupState<'_>, last: O
         let latest = if last.is_some() { "the last one is from" } else { "none was completed since" };
         Some(format!("{what} is overdue; {latest} {since}"))
     };
-    problems.extend(overdue("it", job.desired.schedule.period, last));
+    problems.extend(overdue("it", job.desired.schedule.period, last).map(|text| failing(job, text)));
     let verify = job.desired.verify_schedule().filter(|_| !state.is_live());
     // The schedule can be much newer than the last test.
     let tested = state.verified().max(state.partial_test().map(|it| it.at)).filter(|at| Some(*at) >= configured);
-    problems.extend(verify.and_then(|it| overdue("its verification", it.period, tested)));
+    problems
+        .extend(verify.and_then(|it| overdue("its verification", it.period, tested)).map(|text| symptom(job, text)));
     problems
 }
 

@@ -6,10 +6,11 @@ use super::program::{self, WATCH};
 use super::state::{ClusterControls, NodeControls};
 use crate::model::{Next, NodeName, Status};
 use crate::observed::PlanContext;
+use crate::report::problems::ProblemList;
 use crate::report::roles::StatusPart;
 
 impl StatusPart for Controls {
-    fn add_status(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
+    fn add_status(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut ProblemList) {
         let Some(controls) = ClusterControls::observed(cx).filter(|it| it.other_cluster().is_none()) else { return };
         if !controls.runs_on_nodes() {
             if controls.unknown.is_empty() && controls.versions().is_empty() {

@@ -21,6 +21,7 @@ use crate::observed::failover::takeover::{Gaps, Takeover};
 use crate::observed::roles::TakeoverCheck;
 use crate::plan::planner::{Assessment, Planner};
 use crate::plan::roles::{ClusterCheck, ServiceRequirements};
+use crate::report::problems::ProblemList;
 use crate::report::roles::{Chapters, StatusPart};
 use crate::tools::node::NodeFacts;
 
@@ -67,7 +68,7 @@ impl TakeoverCheck for Images {
 }
 
 impl StatusPart for Images {
-    fn add_status(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
+    fn add_status(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut ProblemList) {
         status::add(cx, status, degraded);
     }
 }

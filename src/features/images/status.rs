@@ -5,14 +5,15 @@ use super::state::ImageMount;
 use crate::desired::resources::mount::IMAGE_PROGRAM;
 use crate::desired::sections::images::ImageSize;
 use crate::features::lockstep::state::MountAgent;
-use crate::model::{ImageStatus, Next, Risk, Status, UnknownReason, human_size};
+use crate::model::{Fault, ImageStatus, Next, Risk, Status, UnknownReason, human_size};
 use crate::observed::PlanContext;
+use crate::report::problems::ProblemList;
 
 /// An image counts as full with less than this share free, and as nearly full with less than the second.
 const FULL_PERCENT: u64 = 1;
 const NEARLY_FULL_PERCENT: u64 = 10;
 
-pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
+pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut ProblemList) {
     for image in ImageMount::all(cx) {
         status.notices.extend(unfinished(&image));
         let volume = &image.mount.volume;
@@ -22,7 +23,7 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
         degraded.extend(unreadable(&image));
         for damage in image.damage() {
             // It can be there already, as the reason why the service cannot fail over.
-            if !degraded.iter().any(|problem| problem.contains(&damage)) {
+            if !degraded.texts().any(|problem| problem.contains(&damage)) {
                 degraded.push(damage);
             }
         }
@@ -55,7 +56,9 @@ pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<
             }
         };
         if free < header.size / 100 * FULL_PERCENT {
-            degraded.push(message("full"));
+            let (key, name) = (image.size_key(), image.name);
+            let key = Some(format!("`{key}` of {} {name}", if key == "size" { "mount" } else { "service" }));
+            degraded.push(Fault::StorageFull { volume: volume.to_string(), free, key }.because(message("full")));
         } else if free < header.size / 100 * NEARLY_FULL_PERCENT {
             status.notices.push(message("nearly full"));
         }

@@ -89,7 +89,10 @@ pub(super) fn postponed<'a>(cx: &PlanContext<'a>) -> Vec<(&'a VolumeName, String
         Some((name, format!("{reason}; to accept the risk, {}", keep(name))))
     };
     let without = undecided(cx, cib).into_iter().filter(|(name, _)| !cx.spec.volumes[*name].uses_lockstep());
-    without.filter_map(reason).collect()
+    // Only Pacemaker and the options of a volume show whether it runs in lockstep.
+    let is_known =
+        |name| MountAgent::observed(cx, name) != MountAgent::Unknown || existing_volumes(cx).known().is_some();
+    without.filter(|(name, _)| is_known(name)).filter_map(reason).collect()
 }
 
 fn keep(name: &VolumeName) -> String {

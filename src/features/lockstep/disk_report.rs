@@ -6,7 +6,7 @@ use super::program::{DiskEvent, DiskHealth, Holder, SCRIPT_FILE, vitals};
 use super::state::ReplicaRecord;
 use crate::desired::lockstep as desired;
 use crate::desired::resources::mount::IMAGE_PROGRAM;
-use crate::model::{Next, NodeName, VolumeName};
+use crate::model::{Fault, Next, NodeName, Problem, VolumeName};
 use crate::observed::PlanContext;
 
 pub(super) struct DiskReport<'a> {
@@ -27,23 +27,27 @@ impl DiskReport<'_> {
     }
 
     /// Why the volume is degraded.
-    pub(super) fn problem(&self) -> Option<String> {
+    pub(super) fn problem(&self) -> Option<Problem> {
         let Self { volume, node, health } = self;
         let (error, hint) = self.error();
+        let failing =
+            |error: &str, text| Fault::DiskFailing { node: node.to_string(), error: error.to_owned() }.because(text);
         let Some(defect) = health.defects.iter().max_by_key(|it| (it.obstacle.is_some(), it.is_gap, it.is_undecided))
         else {
-            return health.is_slow.then(|| format!("{error}, so volume {volume} does without it for now: {hint}"));
+            return health
+                .is_slow
+                .then(|| failing(&error, format!("{error}, so volume {volume} does without it for now: {hint}")));
         };
         Some(match &defect.obstacle {
-            None => format!("{error}, and volume {volume} is not repaired yet: {hint}"),
+            None => failing(&error, format!("{error}, and volume {volume} is not repaired yet: {hint}")),
             Some(why) if defect.is_gap => format!(
                 "{error}, and {why}; to go on without their data, run `{SCRIPT_FILE} recover {volume}` on {node}"
-            ),
+            ).into(),
             Some(why) if defect.is_undecided => format!(
                 "{error}, and {why}, so the resync of volume {volume} waits: write that data again or restore a \
                  backup; to fill the lost blocks with the older data, run `{SCRIPT_FILE} accept-older {volume}` on {node}"
-            ),
-            Some(why) => format!("{error}, and {why}: {hint}, and replace it"),
+            ).into(),
+            Some(why) => failing(&format!("{error}, and {why}"), format!("{error}, and {why}: {hint}, and replace it")),
         })
     }
 
@@ -117,7 +121,7 @@ mod tests {
         let health = &(vitals("data").read)(&output).unwrap().disk;
         let report =
             DiskReport { volume: &VolumeName::new("data").unwrap(), node: &NodeName::new("n1").unwrap(), health };
-        (report.problem(), report.notices().collect())
+        (report.problem().map(|it| it.text), report.notices().collect())
     }
 
     #[test]

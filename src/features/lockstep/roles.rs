@@ -20,6 +20,7 @@ use crate::observed::roles::LockstepState;
 use crate::plan::pacemaker::context::RunningCluster;
 use crate::plan::planner::{Assessment, Planner};
 use crate::plan::roles::{LockstepSteps, RecoverySteps, ServiceRequirements};
+use crate::report::problems::ProblemList;
 use crate::report::roles::{LockstepReport, LockstepRunbook};
 use crate::tools::pacemaker::Cib;
 
@@ -127,7 +128,7 @@ impl LockstepReport for Lockstep {
         status::status(cx, name, volume)
     }
 
-    fn add_reasons(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
+    fn add_reasons(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut ProblemList) {
         status::add_reasons(cx, status, degraded);
     }
 }

@@ -8,10 +8,13 @@ use super::state::{
 };
 use crate::desired::{Volume, lockstep as desired};
 use crate::features::rgmanager::state::Rgmanager;
-use crate::model::{LockstepStatus, Next, NodeName, Observed, ReplicaStatus, Risk, Status, VolumeName};
+use crate::model::{
+    Fault, LockstepStatus, Next, NodeFault, NodeName, Observed, ReplicaStatus, Risk, Status, VolumeName,
+};
 use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{PlanContext, system_disks};
+use crate::report::problems::ProblemList;
 
 /// `None` unless the volume runs in lockstep.
 pub(super) fn status(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -> Option<LockstepStatus> {
@@ -32,11 +35,14 @@ pub(super) fn status(cx: &PlanContext<'_>, name: &VolumeName, volume: &Volume) -
     })
 }
 
-pub(super) fn add_reasons(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
+pub(super) fn add_reasons(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut ProblemList) {
     for (name, reason) in choice::postponed(cx) {
         // bricklayer cannot switch a volume of rgmanager.
-        let list = if Rgmanager::observed(cx).is_some() { &mut status.notices } else { &mut *degraded };
-        list.push(uncovered(name, &reason));
+        if Rgmanager::observed(cx).is_some() {
+            status.notices.push(uncovered(name, &reason));
+        } else {
+            degraded.push(uncovered(name, &reason));
+        }
     }
     if desired::volumes(cx.spec).next().is_none() {
         return;
@@ -54,10 +60,11 @@ pub(super) fn add_reasons(cx: &PlanContext<'_>, status: &mut Status, degraded: &
     let seen = PacemakerState::observed(cx);
     let Some(pacemaker) = seen.known() else { return };
     if let Some(node) = unfenced_node(cx.spec, pacemaker) {
-        degraded.push(format!(
+        let fault = if cx.answers(node) { Fault::Other } else { Fault::node(node, NodeFault::Unfenced) };
+        degraded.push(fault.because(format!(
             "{node} is lost but was not fenced, so no replica goes on alone; if {node} is off, run {}",
             cx.suggest(Next::ConfirmOff(node))
-        ));
+        )));
     }
     for (name, volume) in desired::volumes(cx.spec) {
         let awaits_switch = awaits_switch(cx, name, volume);
@@ -72,7 +79,7 @@ pub(super) fn add_reasons(cx: &PlanContext<'_>, status: &mut Status, degraded: &
                 &format!("run {} to turn that on", cx.suggest(Next::ApplyAllowing(&[Risk::Disruptive]))),
             ));
         } else if needs_record(cx, name, volume) {
-            degraded.extend(reasons(cx, pacemaker, name, volume));
+            degraded.extend(reasons(cx, pacemaker, name, volume).into_iter());
             degraded.extend(without_fencing(cx, pacemaker, name));
         }
     }
@@ -111,19 +118,23 @@ fn uncovered(name: &VolumeName, reason: &str) -> String {
     format!("two faults can lose acknowledged writes of volume {name}, which does not run in lockstep: {reason}")
 }
 
-fn reasons(cx: &PlanContext<'_>, pacemaker: &PacemakerState, name: &VolumeName, volume: &Volume) -> Vec<String> {
+fn reasons(cx: &PlanContext<'_>, pacemaker: &PacemakerState, name: &VolumeName, volume: &Volume) -> ProblemList {
     let record = ReplicaRecord::of(pacemaker, name, volume);
-    let mut reasons = Vec::new();
+    let stale = |text| Fault::Stale { volume: name.to_string() }.because(text);
+    let running = desired::service(cx.spec, name).filter(|service| pacemaker.state.owner(service.as_str()).is_some());
+    let mut reasons = ProblemList::default();
     if let Some(current) = record.only_current() {
         let since = record.since();
         let since = since.map(|at| at.strftime(" since %F %T UTC").to_string()).unwrap_or_default();
-        let running =
-            desired::service(cx.spec, name).filter(|service| pacemaker.state.owner(service.as_str()).is_some());
         let effect = running.map(|service| format!(", so service {service} runs on one replica")).unwrap_or_default();
-        reasons.push(format!("only the replica of volume {name} on {current} is current{since}{effect}"));
+        reasons.push(stale(format!("only the replica of volume {name} on {current} is current{since}{effect}")));
+    } else if let Some(lost) = running.and_then(|_| awaited_replica(cx, pacemaker, &record)) {
+        let text = format!("writes to volume {name} wait until {lost} is back or fenced");
+        reasons.push(Fault::Unwritable { volume: name.to_string() }.because(text));
     }
     reasons.extend(disk_report::unmountable(cx, name, &record));
-    reasons.extend(resync(cx, name.as_str()).map(|resync| resync.to_string()));
+    reasons
+        .extend(resync(cx, name.as_str()).map(|it| Fault::Resync { volume: name.to_string() }.because(it.to_string())));
     reasons.extend(record.loss_notice(cx, name).map(|(message, hint)| format!("{message}; {hint}")));
     for (node, report) in &record.reports {
         let vitals = cx.query(node, &program::vitals(name.as_str()));
@@ -131,20 +142,32 @@ fn reasons(cx: &PlanContext<'_>, pacemaker: &PacemakerState, name: &VolumeName, 
         reasons.extend(problem.map(|problem| format!("the resync of volume {name} repeats on {node}: {problem}")));
         reasons.extend(report.as_ref().filter(|it| it.ill).and_then(|_| hung_disk(cx, node)));
         if is_daemon_running(cx, name, node) == Some(false) {
-            reasons.push(format!(
-                "the lockstep daemon of volume {name} does not run on {node}: run {}",
-                cx.suggest(Next::Apply)
-            ));
+            let cause = format!("the lockstep daemon of volume {name} does not run on {node}");
+            let text = format!("{cause}: run {}", cx.suggest(Next::Apply));
+            reasons.push(Fault::Drift { node: node.to_string(), cause }.because(text));
         } else if vitals.known().is_some_and(|vitals| vitals.hangs) {
             reasons.push(format!("the lockstep daemon of volume {name} on {node} hangs; systemd will restart it"));
         } else if is_member(pacemaker, node) && report.is_none() && !cx.is_reinstalled(node) {
-            reasons.push(format!("the lockstep daemon of volume {name} on {node} has published no report"));
+            let text = format!("the lockstep daemon of volume {name} on {node} has published no report");
+            reasons.push(Fault::symptom_of(node).because(text));
         }
     }
     if reasons.is_empty() && record.reports.values().all(Option::is_some) && !record.is_in_sync() {
-        reasons.push(format!("the lockstep daemons of volume {name} do not report both replicas as current yet"));
+        reasons
+            .push(stale(format!("the lockstep daemons of volume {name} do not report both replicas as current yet")));
     } else if reasons.is_empty() && record.is_in_sync() && record.reports.values().flatten().any(|it| it.unclean) {
-        reasons.push(format!("the replicas of volume {name} may differ, so a resync is due"));
+        reasons.push(stale(format!("the replicas of volume {name} may differ, so a resync is due")));
     }
     reasons
+}
+
+/// The lost node whose replica still counts as current. No write is acknowledged without it.
+fn awaited_replica<'a>(
+    cx: &PlanContext<'a>,
+    pacemaker: &PacemakerState,
+    record: &ReplicaRecord<'a>,
+) -> Option<&'a NodeName> {
+    let is_unclean = |node: &&NodeName| pacemaker.state.member(node.as_str()).is_some_and(|it| it.unclean);
+    let unclean = record.reports.keys().copied().find(is_unclean).filter(|_| pacemaker.has_dc_with_quorum());
+    unclean.or_else(|| unfenced_node(cx.spec, pacemaker))
 }

@@ -62,11 +62,13 @@ pub(super) fn closed_gate(
     let record = ReplicaRecord::of(pacemaker, volume, &cx.spec.volumes[volume]);
     let is_online = |node: &NodeName| pacemaker.state.member(node.as_str()).is_some_and(|member| member.online);
     if let Some((because, hint)) = record.loss_notice(cx, volume) {
-        return ClosedGate { because, hint: Some(hint) };
+        return ClosedGate { because, hint: Some(hint), awaited: None };
     }
     let nodes = || record.reports.keys().copied();
     let other_than = |node: &NodeName| list(nodes().filter(|other| *other != node));
-    let bring_back = |lost: &NodeName| {
+    let mut awaited = None;
+    let mut bring_back = |lost: &NodeName| {
+        awaited = (!cx.answers(lost)).then(|| lost.clone());
         let from = other_than(lost);
         let next = if cx.answers(lost) { Next::Recover(service.as_str(), from.as_str()) } else { Next::RecoverCluster };
         format!("bring {lost} back; if it is lost for good, run {}", cx.suggest(next))
@@ -91,5 +93,5 @@ pub(super) fn closed_gate(
         }
         (None, _) => (format!("no lockstep daemon reports a current replica of volume {volume} as online"), None),
     };
-    ClosedGate { because, hint }
+    ClosedGate { because, hint, awaited }
 }

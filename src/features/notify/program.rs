@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::settings::FOLDER;
 use crate::model::{Command, Program, ReadError, Script, script};
 use crate::tools::node::installation::{Installation, OwnFile, owned};
-use crate::tools::node::runtime::launcher;
+use crate::tools::node::runtime::{agent_launcher, launcher};
 use crate::tools::{field, rows};
 
 const FILE: &str = "/usr/local/lib/bricklayer/notify";
@@ -21,6 +21,7 @@ const REMOVE: Script = script!("remove-notify", "../../tools/node/owned.sh", "re
 pub(crate) const INSTALLATION: Installation = Installation {
     purpose: "send [notifications](notify.md), with an alert in Pacemaker",
     files: &[
+        OwnFile::program("/usr/local/lib/bricklayer/situation", agent_launcher!("situation")),
         OwnFile::program(FILE, launcher!("notify")),
         OwnFile::program("/usr/local/lib/bricklayer/query-failure", QUERY_FAILURE),
         OwnFile::program(ALERT_AGENT, include_str!("alert.sh")),

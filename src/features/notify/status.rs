@@ -6,13 +6,14 @@ use super::state::{self, ChannelState, NotifierState};
 use super::{Notifications, program};
 use crate::model::{Findings, Next, NodeName, Observed, SpecPath, Status};
 use crate::observed::PlanContext;
+use crate::report::problems::ProblemList;
 use crate::report::roles::StatusPart;
 
 /// In seconds. The timer starts a round twice a minute.
 const LONGEST_IDLE: f64 = 300.0;
 
 impl StatusPart for Notifications {
-    fn add_status(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
+    fn add_status(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut ProblemList) {
         degraded.extend(cx.spec.nodes.keys().filter(|node| cx.answers(node)).filter_map(|node| problem(cx, node)));
         let test = cx.intent.arguments.command("notify test");
         let mut untested = BTreeSet::new();

@@ -12,6 +12,7 @@ use crate::model::{
 use crate::observed::PlanContext;
 use crate::observed::gluster::GlusterState;
 use crate::plan::planner::{Assessment, Planner};
+use crate::report::problems::ProblemList;
 use crate::report::roles::StatusPart;
 use crate::tools::gluster_options::special::OP_VERSION;
 use crate::tools::{field, gluster, rows, succeeded};
@@ -35,7 +36,7 @@ impl Planner for PoolUpgrade {
 }
 
 impl StatusPart for PoolUpgrade {
-    fn add_status(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
+    fn add_status(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut ProblemList) {
         let stores = stores(cx);
         if stores.iter().any(|(_, store)| store.has_nfs_option) {
             let apply = cx.suggest(Next::Apply);

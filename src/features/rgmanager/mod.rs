@@ -8,6 +8,7 @@ pub(crate) mod status;
 use crate::model::Status;
 use crate::observed::PlanContext;
 use crate::plan::planner::Assessment;
+use crate::report::problems::ProblemList;
 use crate::report::roles::OtherManager;
 use state::Rgmanager;
 
@@ -22,8 +23,8 @@ impl OtherManager for RgmanagerStatus {
         &self,
         cx: &PlanContext<'_>,
         status: &mut Status,
-        degraded: &mut Vec<String>,
-        unknown: &mut Vec<String>,
+        degraded: &mut ProblemList,
+        unknown: &mut ProblemList,
     ) -> bool {
         let Some(seen) = Rgmanager::observed(cx) else { return false };
         status.manager = Some(status::status(cx, &seen, degraded, unknown));

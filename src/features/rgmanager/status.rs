@@ -2,15 +2,18 @@
 
 use super::state::{Rgmanager, node_called};
 use crate::desired::ServiceState as Desired;
-use crate::model::{ManagerStatus, MemberPhase, MemberStatus, NodeName, ServiceName, ServicePhase, ServiceStatus};
+use crate::model::{
+    Fault, ManagerStatus, MemberPhase, MemberStatus, NodeFault, NodeName, ServiceName, ServicePhase, ServiceStatus,
+};
 use crate::observed::PlanContext;
+use crate::report::problems::ProblemList;
 use crate::tools::rgmanager::clustat::{Member, RgmanagerService, RgmanagerServiceState, RgmanagerState};
 
 pub(crate) fn status(
     cx: &PlanContext<'_>,
     rgmanager: &Rgmanager<'_>,
-    degraded: &mut Vec<String>,
-    unknown: &mut Vec<String>,
+    degraded: &mut ProblemList,
+    unknown: &mut ProblemList,
 ) -> ManagerStatus {
     let state = rgmanager.state.known();
     unknown.extend(rgmanager.why_unknown().map(|why| format!("the state of the services is unknown: {why}")));
@@ -22,11 +25,13 @@ pub(crate) fn status(
         ..ManagerStatus::default()
     };
     if status.quorate == Some(false) {
-        degraded.push("the cluster has no quorum".to_owned());
+        degraded.push(Fault::NoQuorum.because("the cluster has no quorum".to_owned()));
     }
     for MemberStatus { name, state, .. } in &status.members {
         if let Some(state) = state.filter(|state| *state != MemberPhase::Online) {
-            degraded.push(format!("member {name} is {state}"));
+            let is_lost = state == MemberPhase::Offline && !cx.answers(name);
+            let fault = if is_lost { Fault::node(name, NodeFault::Lost) } else { Fault::Other };
+            degraded.push(fault.because(format!("member {name} is {state}")));
         }
     }
     for ServiceStatus { name, state, .. } in &status.services {

@@ -10,6 +10,7 @@ use crate::desired::Spec;
 use crate::desired::roles::SpecRules;
 use crate::model::{Findings, Status};
 use crate::observed::PlanContext;
+use crate::report::problems::ProblemList;
 use crate::report::roles::StatusPart;
 
 pub(crate) use status::undo_hint;
@@ -23,7 +24,7 @@ impl SpecRules for Snapshots {
 }
 
 impl StatusPart for Snapshots {
-    fn add_status(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
+    fn add_status(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut ProblemList) {
         status::add(cx, status, degraded);
     }
 }

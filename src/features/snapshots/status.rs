@@ -4,8 +4,9 @@ use super::program::SnapshotReport;
 use crate::features::images::state::ImageMount;
 use crate::model::{Next, ServiceName, Snapshot, SnapshotReason, SnapshotStatus, Status, human_size};
 use crate::observed::PlanContext;
+use crate::report::problems::ProblemList;
 
-pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
+pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut ProblemList) {
     for image in ImageMount::all(cx) {
         let Some(report) = image.snapshots() else { continue };
         let (snapshots, name) = (report.snapshots(), image.name);

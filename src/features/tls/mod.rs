@@ -27,6 +27,7 @@ use crate::observed::failover::takeover::{Gaps, Takeover};
 use crate::observed::roles::TakeoverCheck;
 use crate::plan::planner::{Assessment, Planner};
 use crate::plan::roles::ClusterCheck;
+use crate::report::problems::ProblemList;
 use crate::report::roles::{Chapters, StatusPart};
 use crate::tools::node::NodeFacts;
 use crate::tools::node::helpers::OPENSSL;
@@ -68,7 +69,7 @@ impl TakeoverCheck for Encryption {
 }
 
 impl StatusPart for Encryption {
-    fn add_status(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
+    fn add_status(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut ProblemList) {
         status::add(cx, status, degraded);
     }
 }

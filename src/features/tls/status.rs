@@ -7,10 +7,11 @@ use super::{database, default};
 use crate::model::{CertificateStatus, Next, NodeName, Risk, Status};
 use crate::observed::PlanContext;
 use crate::observed::failover::takeover::{Gaps, Takeover};
+use crate::report::problems::ProblemList;
 
 const NOTICE_DAYS: i64 = 90;
 
-pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
+pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut ProblemList) {
     status.notices.extend(default::notice(cx));
     let Some(tls) = ClusterTls::observed(cx) else { return };
     let (apply, disruptive) = (cx.suggest(Next::Apply), cx.suggest(Next::ApplyAllowing(&[Risk::Disruptive])));

@@ -13,6 +13,7 @@ use crate::desired::sections::verify::VerifySetting;
 use crate::desired::{Spec, VolumeState};
 use crate::model::{Findings, SpecPath, Status};
 use crate::observed::PlanContext;
+use crate::report::problems::ProblemList;
 use crate::report::roles::StatusPart;
 
 pub(super) struct Verifications;
@@ -29,7 +30,7 @@ impl SpecRules for Verifications {
 }
 
 impl StatusPart for Verifications {
-    fn add_status(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
+    fn add_status(&self, cx: &PlanContext<'_>, status: &mut Status, degraded: &mut ProblemList) {
         status::add(cx, status, degraded);
     }
 }

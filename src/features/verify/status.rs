@@ -4,10 +4,11 @@ use super::state::{VerifyState, comparing_node};
 use crate::desired::{Volume, VolumeState};
 use crate::model::{Next, Status, UnknownReason, VolumeName};
 use crate::observed::PlanContext;
+use crate::report::problems::ProblemList;
 
 const DAY: i64 = 86_400;
 
-pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut Vec<String>) {
+pub(super) fn add(cx: &PlanContext<'_>, status: &mut Status, degraded: &mut ProblemList) {
     for shown in &mut status.volumes {
         let (name, volume) = (&shown.name, &cx.spec.volumes[&shown.name]);
         let state = match comparing_node(volume).map(|node| VerifyState::observed(cx, name, node)) {

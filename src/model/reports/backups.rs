@@ -16,10 +16,10 @@ pub struct BackupStatus {
     pub source: String,
     /// Whether it works. If not, `because` has the reasons. Null until the first backup is complete.
     pub ok: Option<bool>,
-    /// When the nodes reported this, by their clocks.
+    /// When the nodes reported this, by their clocks. Null if no node knows what the repository has.
     #[schemars(with = "Option<String>")]
     pub checked: Option<Timestamp>,
-    /// When the last complete backup began. Null if there is none.
+    /// When the last complete backup began. Null if there is none, or if `checked` is null.
     #[schemars(with = "Option<String>")]
     pub last_backup: Option<Timestamp>,
     /// When a test restore last succeeded. Null if none has.

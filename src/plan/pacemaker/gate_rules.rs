@@ -82,7 +82,7 @@ pub(crate) fn wait_for_gate(
 
 /// The step that waits for a service kept from starting by a closed heal gate. It is blocked if the user has to bring
 /// back a node with a replica.
-pub(super) fn wait_for_service(name: &ServiceName, ClosedGate { because, hint }: ClosedGate) -> Step {
+pub(super) fn wait_for_service(name: &ServiceName, ClosedGate { because, hint, .. }: ClosedGate) -> Step {
     let subject = subjects::service(name);
     match hint.and_then(|hint| Rule::ClosedGate.block(&because, hint)) {
         Some(blocked) => blocked.step(&subject, Verb::Start, format!("start service {name}")),

@@ -2,12 +2,13 @@
 
 use crate::model::{Observed, UnknownReason};
 use crate::observed::{PlanContext, durability, system_disks};
+use crate::report::problems::ProblemList;
 use crate::tools::disks::filesystems;
 
 pub(super) fn check(
     cx: &PlanContext<'_>,
-    degraded: &mut Vec<String>,
-    unknown: &mut Vec<String>,
+    degraded: &mut ProblemList,
+    unknown: &mut ProblemList,
     risks: &mut Vec<String>,
 ) {
     for node in cx.spec.nodes.keys().filter(|node| cx.answers(node)) {

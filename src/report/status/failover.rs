@@ -1,15 +1,16 @@
 //! The part of `status` about the next failure: where each service can fail over to, and what would prevent that.
 
-use crate::model::{FailoverStatus, NodeFailure, UnknownReason};
+use crate::model::{FailoverStatus, Fault, NodeFailure, UnknownReason};
 use crate::observed::failover::{self, Gaps, Readiness};
 use crate::observed::fence_checks::{FenceChecks, PathState};
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{PlanContext, next_boot};
+use crate::report::problems::ProblemList;
 
 /// The problems and reminders that `status` lists.
 pub(super) struct Reasons<'a> {
-    pub(super) degraded: &'a mut Vec<String>,
-    pub(super) unknown: &'a mut Vec<String>,
+    pub(super) degraded: &'a mut ProblemList,
+    pub(super) unknown: &'a mut ProblemList,
     pub(super) reminders: &'a mut Vec<String>,
 }
 
@@ -20,7 +21,10 @@ pub(super) fn status(cx: &PlanContext<'_>, reasons: Reasons<'_>) -> Vec<Failover
     let Some(pacemaker) = seen.known() else { return Vec::new() };
     for (path, state) in &FenceChecks::observed(cx, pacemaker).0 {
         match state {
-            PathState::Broken(why) if !degraded.contains(why) => degraded.push(why.clone()),
+            PathState::Broken(why) if !degraded.texts().any(|it| it == why) => {
+                let fault = if cx.answers(&path.target) { Fault::Other } else { Fault::symptom_of(&path.target) };
+                degraded.push(fault.because(why.clone()));
+            }
             PathState::Unknown(why) if *why != UnknownReason::NotAsked => {
                 unknown.push(format!("fence device {} could not be checked: {why}", path.device));
             }

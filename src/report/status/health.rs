@@ -1,25 +1,25 @@
 //! Decides whether a cluster is healthy, and gives the reasons if it is not.
 
 use super::failover::{self, Reasons};
-use super::{boot, disks, pacemaker};
+use super::{boot, disks, pacemaker, situation};
 use crate::desired::roles::Lockstep;
 use crate::desired::{Brick, Volume, VolumeState, volume_shape};
 use crate::model::{
-    BrickStatus, Health, Installed, ManagerStatus, Next, NodeName, Observed, PeerStatus, Status, VolumeName,
-    VolumePhase,
+    BrickStatus, Fault, Health, Installed, ManagerStatus, Next, NodeFault, NodeName, Observed, PeerStatus, Problem,
+    Status, VolumeName, VolumePhase,
 };
 use crate::observed::corosync::{CorosyncState, NodeMembership};
 use crate::observed::gluster::GlusterState;
 use crate::observed::pacemaker::is_standby;
 use crate::observed::stopped::StoppedCluster;
 use crate::observed::{PlanContext, brick_health, database, drained, spec_errors};
+use crate::report::problems::ProblemList;
 use crate::report::roles::LockstepReport;
 use crate::report::roles::ReportRoles;
 
 /// Completes `status` with the cluster manager's state, notices, the overall health and the reasons for it.
 pub(super) fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut Status) {
-    let mut degraded = Vec::new();
-    let mut unknown = Vec::new();
+    let (mut degraded, mut unknown) = (ProblemList::default(), ProblemList::default());
     add_node_reasons(cx, status, &mut degraded, &mut unknown);
     add_brick_reasons(cx, gluster, status, &mut degraded);
     // A disk that hangs blocks every query that reads it, while its node answers everything else.
@@ -38,10 +38,14 @@ pub(super) fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: 
             }
             Some(VolumePhase::Stopped) if desired_state == VolumeState::Stopped => {}
             Some(state) => degraded.push(format!("volume {} is {}", volume.name, state.word().to_lowercase())),
-            None => unknown.push(format!("the state of volume {} is unknown", volume.name)),
+            None => {
+                let text = format!("the state of volume {} is unknown", volume.name);
+                unknown.push(Fault::Symptom { node: None }.because(text));
+            }
         }
         if let Some(pending) = volume.heal_pending.filter(|pending| *pending > 0) {
-            degraded.push(format!("volume {} has {pending} entries to heal", volume.name));
+            let text = format!("volume {} has {pending} entries to heal", volume.name);
+            degraded.push(Fault::Stale { volume: volume.name.to_string() }.because(text));
             degraded.extend(brick_health::split_brain_message(&volume.name, volume.split_brain));
             let desired = &cx.spec.volumes[&volume.name];
             let own: Vec<&BrickStatus> = status.bricks.iter().filter(|brick| brick.volume == volume.name).collect();
@@ -58,7 +62,7 @@ pub(super) fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: 
     let roles = ReportRoles::get();
     Lockstep.add_reasons(cx, status, &mut degraded);
     for mount in status.mounts.iter().filter(|mount| mount.mounted == Some(false)) {
-        degraded.push(format!("{} is not mounted on {}", mount.path, mount.node));
+        degraded.push(drift(&mount.node, format!("{} is not mounted on {}", mount.path, mount.node)));
     }
     let has_other_manager = roles.other_manager.add_status(cx, status, &mut degraded, &mut unknown);
     if !has_other_manager && cx.spec.has_manager() {
@@ -67,9 +71,12 @@ pub(super) fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: 
         status.notices.extend(pacemaker::unended_drill(cx));
         status.remind(roles.reminders.iter().flat_map(|feature| feature.notices(cx)));
         status.notices.extend(roles.notices.iter().flat_map(|feature| feature.notices(cx)));
-        let problems: Vec<String> = roles.problems.iter().flat_map(|feature| feature.problems(cx)).collect();
-        status.separate_problems.extend_from_slice(&problems);
-        degraded.extend(problems);
+        let first = degraded.texts().count();
+        for feature in roles.problems {
+            degraded.extend(feature.outages(cx));
+            degraded.extend(feature.problems(cx));
+        }
+        status.separate_problems.extend(degraded.texts().skip(first).cloned());
         status.standing_risks.extend(roles.problems.iter().flat_map(|feature| feature.risks(cx)));
         let mut reminders = Vec::new();
         let reasons = Reasons { degraded: &mut degraded, unknown: &mut unknown, reminders: &mut reminders };
@@ -77,59 +84,84 @@ pub(super) fn add_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: 
         status.remind(reminders);
     }
     if !has_other_manager {
-        let first = degraded.len();
+        let first = degraded.texts().count();
         status.standing_risks.extend(spec_errors::problems(cx));
-        degraded.extend_from_slice(&status.standing_risks);
+        degraded.extend(status.standing_risks.clone());
         disks::check(cx, &mut degraded, &mut unknown, &mut status.standing_risks);
         boot::check(cx, &mut degraded, &mut status.notices);
         roles.parts.iter().for_each(|feature| feature.add_status(cx, status, &mut degraded));
-        status.separate_problems.extend_from_slice(&degraded[first..]);
+        status.separate_problems.extend(degraded.texts().skip(first).cloned());
     }
-    match StoppedCluster::observed(cx) {
+    status.first_command = (!has_other_manager && is_blank(cx, gluster, status)).then(|| cx.suggest(Next::Apply));
+    conclude(cx, status, degraded, unknown);
+}
+
+/// Sets the health, its reasons and the situation.
+fn conclude(cx: &PlanContext<'_>, status: &mut Status, degraded: ProblemList, unknown: ProblemList) {
+    let as_doubt = |problem| Problem { is_doubt: true, ..problem };
+    let mut problems: Vec<Problem> = degraded.into_iter().chain(unknown.into_iter().map(as_doubt)).collect();
+    if let Some(StoppedCluster { is_whole, because, hint, next }) = StoppedCluster::observed(cx) {
         // All other reasons follow from the stop.
-        Some(StoppedCluster { is_whole: true, because, hint }) => {
-            degraded = vec![format!("{because}; {hint}")];
-            let silent = status.nodes.iter().filter(|node| !node.reachable);
-            unknown = silent.map(|node| format!("{} does not answer", node.name)).collect();
+        if is_whole {
+            problems =
+                status.nodes.iter().filter(|node| !node.reachable).map(|it| as_doubt(silent(&it.name))).collect();
             status.notices.clear();
         }
-        Some(StoppedCluster { because, hint, .. }) => degraded.insert(0, format!("{because}; {hint}")),
-        None => {}
+        let text = format!("{because}; {hint}");
+        problems.insert(0, Fault::Stopped { cause: because, command: next.to_string() }.because(text));
     }
-    status.health = match (degraded.is_empty(), unknown.is_empty()) {
-        (false, _) => Health::Degraded,
-        (true, false) => Health::Unknown,
-        (true, true) => Health::Healthy,
+    status.health = match problems.first() {
+        None => Health::Healthy,
+        Some(first) if first.is_doubt => Health::Unknown,
+        Some(_) => Health::Degraded,
     };
-    status.first_command = (!has_other_manager && is_blank(cx, gluster, status)).then(|| cx.suggest(Next::Apply));
-    status.because = match &status.first_command {
-        Some(apply) => vec![format!("the cluster is not set up yet: run {apply}")],
-        None => degraded.into_iter().chain(unknown).collect(),
-    };
+    if let Some(apply) = &status.first_command {
+        problems = vec![Fault::NotSetUp.because(format!("the cluster is not set up yet: run {apply}"))];
+    }
+    status.because = problems.iter().map(|it| it.text.clone()).collect();
+    status.situation = situation::of(cx, status, problems);
     status.separate_problems.retain(|problem| status.because.contains(problem));
 }
 
-fn add_node_reasons(cx: &PlanContext<'_>, status: &Status, degraded: &mut Vec<String>, unknown: &mut Vec<String>) {
+fn silent(node: &NodeName) -> Problem {
+    Fault::node(node, NodeFault::Silent).because(format!("{node} does not answer"))
+}
+
+/// A problem that `apply` repairs.
+fn drift(node: &NodeName, text: String) -> Problem {
+    Fault::Drift { node: node.to_string(), cause: text.clone() }.because(text)
+}
+
+fn add_node_reasons(cx: &PlanContext<'_>, status: &Status, degraded: &mut ProblemList, unknown: &mut ProblemList) {
     for node in &status.nodes {
+        let fault = |state| Fault::node(&node.name, state);
         if cx.is_reinstalled(&node.name) {
             let (name, replace) = (&node.name, cx.suggest(Next::Replace(&node.name)));
-            degraded.push(format!("{name} is a new machine, and not yet part of the cluster: run {replace}"));
+            let text = format!("{name} is a new machine, and not yet part of the cluster: run {replace}");
+            degraded.push(fault(NodeFault::Replaced).because(text));
         } else if node.drained == Some(true) {
-            degraded.push(drained::message(cx, &node.name));
+            degraded.push(fault(NodeFault::Drained).because(drained::message(cx, &node.name)));
         } else if !node.reachable && is_standby(cx, &node.name) {
             let hint = drained::resume_hint(cx, &node.name);
-            degraded.push(format!("{} does not answer and is in standby: once it is on, {hint}", node.name));
+            let text = format!("{} does not answer and is in standby: once it is on, {hint}", node.name);
+            degraded.push(fault(NodeFault::Drained).because(text));
         } else if !node.reachable {
-            unknown.push(format!("{} does not answer", node.name));
+            unknown.push(silent(&node.name));
         } else if node.glusterd == Some(false) && !cx.spec.volumes.is_empty() {
-            degraded.push(format!("glusterd does not run on {}", node.name));
+            degraded.push(drift(&node.name, format!("glusterd does not run on {}", node.name)));
         }
     }
     for view in &status.pool {
         let away = |peer: &&PeerStatus| !peer.connected || peer.state != "Peer in Cluster";
         let is_reinstalled = |peer: &PeerStatus| NodeName::new(&peer.name).is_ok_and(|it| cx.is_reinstalled(&it));
         for peer in view.peers.iter().flatten().filter(away).filter(|peer| !is_reinstalled(peer)) {
-            degraded.push(format!("{} sees {} as {}", view.node, peer.name, disconnected(peer)));
+            let is_silent = status.nodes.iter().any(|it| it.name.as_str() == peer.name && !it.reachable);
+            let fault = match (peer.connected, is_silent) {
+                (true, _) => Fault::Other,
+                (false, true) => Fault::node(&peer.name, NodeFault::Lost),
+                (false, false) => Fault::symptom_of(&peer.name),
+            };
+            degraded.push(fault.because(format!("{} sees {} as {}", view.node, peer.name, disconnected(peer))));
         }
     }
 }
@@ -153,20 +185,25 @@ fn is_blank(cx: &PlanContext<'_>, gluster: &GlusterState, status: &Status) -> bo
 }
 
 /// Adds a reason to `degraded` for each brick that is down, unresponsive or full, and a notice if it is nearly full.
-fn add_brick_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut Status, degraded: &mut Vec<String>) {
+fn add_brick_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut Status, degraded: &mut ProblemList) {
     for BrickStatus { volume, node, path, online, pid, .. } in &status.bricks {
         if cx.spec.volumes[volume].state != VolumeState::Started {
             continue;
         }
         match (online, pid) {
-            (Some(false), None) => degraded.push(format!("brick {node}:{path} has no process")),
+            (Some(false), None) => {
+                let fault = Fault::BrickDown { node: node.to_string(), volume: volume.to_string() };
+                degraded.push(fault.because(format!("brick {node}:{path} has no process")));
+            }
             (Some(false), Some(_)) => degraded.push(format!("brick {node}:{path} does not answer")),
             _ => {}
         }
         if let Some(dir) = gluster.brick_dir(node, path.as_str()) {
             let full = brick_health::full_message(node, path.as_str(), dir);
             status.separate_problems.extend(full.clone());
-            degraded.extend(full);
+            // GlusterFS keeps the rest to itself.
+            let fault = Fault::DiskFull { node: node.to_string(), path: path.to_string(), free: 0 };
+            degraded.extend(full.map(|text| fault.because(text)));
             status.notices.extend(brick_health::nearly_full_message(node, path.as_str(), dir));
         }
     }
@@ -174,7 +211,7 @@ fn add_brick_reasons(cx: &PlanContext<'_>, gluster: &GlusterState, status: &mut 
 
 /// The message that a volume takes no writes, because too many bricks of a set are full. Pacemaker considers a database
 /// on it healthy.
-fn unwritable(cx: &PlanContext<'_>, gluster: &GlusterState, name: &VolumeName) -> Option<String> {
+fn unwritable(cx: &PlanContext<'_>, gluster: &GlusterState, name: &VolumeName) -> Option<Problem> {
     let desired = &cx.spec.volumes[name];
     let has_room = |brick: &&Brick| {
         let dir = gluster.brick_dir(&brick.node, brick.path.as_str());
@@ -186,7 +223,8 @@ fn unwritable(cx: &PlanContext<'_>, gluster: &GlusterState, name: &VolumeName) -
     let on_it = cx.spec.services.iter().filter(|(_, service)| service.volumes(cx.spec).any(|(other, _)| other == name));
     let services: Vec<&str> = on_it.map(|(service, _)| service.as_str()).collect();
     let affected = if services.is_empty() { String::new() } else { format!("; this affects {}", services.join(", ")) };
-    Some(format!("volume {name} takes no writes, because its bricks are full{affected}"))
+    let text = format!("volume {name} takes no writes, because its bricks are full{affected}");
+    Some(Fault::Unwritable { volume: name.to_string() }.because(text))
 }
 
 /// The message that a volume survives fewer failures than the spec says, as after `service recover`.

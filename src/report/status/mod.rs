@@ -13,8 +13,8 @@ use super::roles::ReportRoles;
 use crate::desired::roles::Lockstep;
 use crate::desired::{Brick, ClusterState, MountState, Volume, VolumeState, volume_shape};
 use crate::model::{
-    BrickStatus, Health, Installed, MountStatus, NodeName, NodeStatus, Observed, PeerStatus, PoolView, Situation,
-    Status, VolumeName, VolumePhase, VolumeStatus,
+    BrickStatus, Fault, Health, Installed, MountStatus, NodeName, NodeStatus, Observed, PeerStatus, PoolView, Problem,
+    Situation, Status, VolumeName, VolumePhase, VolumeStatus,
 };
 use crate::observed::gluster::GlusterState;
 use crate::observed::omitted::OmittedObjects;
@@ -27,14 +27,10 @@ use crate::tools::mount;
 /// Builds the report for `bricklayer status` from the query results that planning has collected.
 #[must_use]
 pub fn status(cx: &PlanContext<'_>) -> Status {
-    let status = details(cx);
-    Status { situation: situation::of(cx, &status), ..status }
-}
-
-fn details(cx: &PlanContext<'_>) -> Status {
     if cx.spec.state == ClusterState::Absent {
         let mut status = of_nodes(cx);
         (ReportRoles::get().removal)(cx, &mut status);
+        status.situation = situation::of_other_nodes(cx, Fault::Removed.because(status.because.join("; ")));
         return status;
     }
     let OmittedObjects { mut findings, spec, other_cluster } = OmittedObjects::observed(cx);
@@ -47,7 +43,9 @@ fn details(cx: &PlanContext<'_>) -> Status {
     };
     status.omitted.splice(..0, findings.0);
     if let Some(other) = other_cluster {
-        (status.health, status.because) = (Health::Unknown, vec![format!("these nodes belong to cluster {other}")]);
+        let text = format!("these nodes belong to cluster {other}");
+        status.situation = situation::of_other_nodes(cx, Problem { is_doubt: true, ..text.clone().into() });
+        (status.health, status.because) = (Health::Unknown, vec![text]);
     }
     status
 }
@@ -82,12 +80,12 @@ fn of_complete_spec(cx: &PlanContext<'_>) -> Status {
         return status;
     }
     // All that such a node lacks has the same remedy, so the other problems are found as if it were off.
-    let Status { health, because, separate_problems, notices, reminders, backups, manager, .. } =
+    let Status { health, situation, because, separate_problems, notices, reminders, backups, manager, .. } =
         of_all_nodes(&cx.without_reinstalled(reinstalled));
     if let (Some(shown), Some(manager)) = (&mut status.manager, manager) {
         shown.failover = manager.failover;
     }
-    Status { health, because, separate_problems, notices, reminders, backups, ..status }
+    Status { health, situation, because, separate_problems, notices, reminders, backups, ..status }
 }
 
 fn of_all_nodes(cx: &PlanContext<'_>) -> Status {

@@ -3,17 +3,18 @@
 use crate::desired::roles::Dependencies;
 use crate::desired::{ServiceState, fence_ids};
 use crate::model::{
-    Blocked, FencedStatus, FencingStatus, ManagerStatus, MemberPhase, MemberStatus, Next, NodeName, Observed,
-    QuorumDeviceStatus, Risk, Role, ServiceName, ServicePhase, ServiceStatus,
+    Blocked, Fault, FencedStatus, FencingStatus, ManagerStatus, MemberPhase, MemberStatus, Next, NodeFault, NodeName,
+    Observed, Problem, QuorumDeviceStatus, Risk, Role, ServiceName, ServicePhase, ServiceStatus,
 };
 use crate::observed::closed_gate::ClosedGate;
 use crate::observed::corosync::{self, CorosyncState, NodeMembership};
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::roles::DependencyState;
 use crate::observed::{PlanContext, agent_secrets, drill, failures, gates, past_fencings};
+use crate::report::problems::ProblemList;
 use crate::tools::pacemaker::{FencingRecord, MemberState};
 
-pub(super) fn status(cx: &PlanContext<'_>, degraded: &mut Vec<String>, unknown: &mut Vec<String>) -> ManagerStatus {
+pub(super) fn status(cx: &PlanContext<'_>, degraded: &mut ProblemList, unknown: &mut ProblemList) -> ManagerStatus {
     let spec = cx.spec;
     let seen = PacemakerState::observed(cx);
     let pacemaker = seen.known();
@@ -42,8 +43,12 @@ pub(super) fn status(cx: &PlanContext<'_>, degraded: &mut Vec<String>, unknown: 
             add_reasons(cx, pacemaker, &status, degraded, unknown);
             idle_devices(cx, pacemaker, degraded);
         }
-        Observed::Pending(_) => degraded.push("Pacemaker is not running on any node that answers".to_owned()),
-        Observed::Unknown(why) => unknown.push(format!("the state of Pacemaker is unknown: {why}")),
+        Observed::Pending(_) => {
+            degraded.push(Fault::NoManager.because("Pacemaker is not running on any node that answers".to_owned()));
+        }
+        Observed::Unknown(why) => {
+            unknown.push(Fault::Symptom { node: None }.because(format!("the state of Pacemaker is unknown: {why}")));
+        }
     }
     status
 }
@@ -71,7 +76,11 @@ fn is_unreachable(cx: &PlanContext<'_>, node: &NodeName) -> bool {
 }
 
 /// The unreachable node on which a service ran last, according to Pacemaker.
-fn unreachable_owner<'a>(cx: &PlanContext<'a>, pacemaker: &PacemakerState, name: &ServiceName) -> Option<&'a NodeName> {
+pub(super) fn unreachable_owner<'a>(
+    cx: &PlanContext<'a>,
+    pacemaker: &PacemakerState,
+    name: &ServiceName,
+) -> Option<&'a NodeName> {
     let members: Vec<_> = pacemaker.state.group(name.as_str()).collect();
     let is_owner = |node: &&NodeName| members.iter().any(|member| member.on.iter().any(|on| on == node.as_str()));
     cx.spec.nodes.keys().filter(is_owner).find(|node| is_unreachable(cx, node))
@@ -98,7 +107,7 @@ fn service(cx: &PlanContext<'_>, pacemaker: Option<&PacemakerState>, name: &Serv
         status.waits_for = gates::why_closed(cx, pacemaker, name).map(ClosedGate::message);
     }
     if should_run && owner.is_none() && status.waits_for.is_none() {
-        let message = |Blocked { because, hint, .. }| ClosedGate { because, hint }.message();
+        let message = |Blocked { because, hint, .. }| ClosedGate { because, hint, awaited: None }.message();
         status.waits_for = Dependencies.obstacle(cx, pacemaker, name).map(message);
     }
     let state = match owner {
@@ -149,7 +158,7 @@ fn fenced(pacemaker: &PacemakerState) -> Vec<FencedStatus> {
 }
 
 /// Adds a reason to `degraded` for each fence device that does not run.
-fn idle_devices(cx: &PlanContext<'_>, pacemaker: &PacemakerState, degraded: &mut Vec<String>) {
+fn idle_devices(cx: &PlanContext<'_>, pacemaker: &PacemakerState, degraded: &mut ProblemList) {
     for (name, device) in &cx.spec.fence_devices {
         for id in fence_ids::resource_ids(name, device) {
             if pacemaker.state.resources.iter().any(|resource| resource.id == id && resource.active) {
@@ -157,9 +166,11 @@ fn idle_devices(cx: &PlanContext<'_>, pacemaker: &PacemakerState, degraded: &mut
             }
             let failure = pacemaker.state.failures.iter().find(|failure| failure.resource == id);
             let failure = failure.map(|it| failures::describe_failure(cx, pacemaker, it));
-            let why = agent_secrets::unreadable(cx, name, device).or(failure);
-            let why = why.map(|why| format!(": {why}")).unwrap_or_default();
-            degraded.push(format!("fence device {id} does not run{why}"));
+            let secret = agent_secrets::unreadable(cx, name, device);
+            // A management controller loses its power together with its node.
+            let fault = if secret.is_some() { Fault::Other } else { Fault::Symptom { node: None } };
+            let why = secret.or(failure).map(|why| format!(": {why}")).unwrap_or_default();
+            degraded.push(fault.because(format!("fence device {id} does not run{why}")));
         }
     }
 }
@@ -168,19 +179,20 @@ fn add_reasons(
     cx: &PlanContext<'_>,
     pacemaker: &PacemakerState,
     status: &ManagerStatus,
-    degraded: &mut Vec<String>,
-    unknown: &mut Vec<String>,
+    degraded: &mut ProblemList,
+    unknown: &mut ProblemList,
 ) {
     if status.quorate == Some(false) {
-        degraded.push("the cluster has no DC with quorum".to_owned());
+        degraded.push(Fault::NoQuorum.because("the cluster has no DC with quorum".to_owned()));
         let is_lost =
             |member: &&MemberStatus| matches!(member.state, Some(MemberPhase::Offline | MemberPhase::ToBeFenced));
         for node in corosync::waiting_for_all(cx) {
             for MemberStatus { name: lost, .. } in status.members.iter().filter(is_lost) {
-                degraded.push(format!(
+                let state = if cx.answers(lost) { NodeFault::Outside } else { NodeFault::Awaited };
+                degraded.push(Fault::node(lost, state).because(format!(
                     "{node} waits for {lost}: switch it on; if it is dead, unplug it and run {}",
                     cx.suggest(Next::RecoverCluster)
-                ));
+                )));
             }
         }
     }
@@ -193,12 +205,38 @@ fn add_reasons(
             // The node is already reported as drained.
             Some(_) if cx.is_drained(name) == Some(true) => {}
             _ if cx.is_reinstalled(name) => {}
-            Some(state) => degraded.push(format!("member {name} is {state}")),
-            None => unknown.push(format!("the other members still report {name} as online")),
+            Some(state) => degraded.push(member_problem(cx, name, *state)),
+            None => {
+                let text = format!("the other members still report {name} as online");
+                unknown.push(Fault::symptom_of(name).because(text));
+            }
         }
     }
+    add_service_reasons(cx, pacemaker, status, degraded, unknown);
+}
+
+/// The problem of a member that is not online.
+fn member_problem(cx: &PlanContext<'_>, name: &NodeName, state: MemberPhase) -> Problem {
+    let fault = match (state, cx.answers(name)) {
+        (MemberPhase::ToBeFenced, false) => Fault::node(name, NodeFault::Unfenced),
+        (MemberPhase::Offline, false) => Fault::node(name, NodeFault::Lost),
+        (MemberPhase::Offline | MemberPhase::ToBeFenced | MemberPhase::Joining, _) => {
+            Fault::node(name, NodeFault::Outside)
+        }
+        _ => Fault::Other,
+    };
+    fault.because(format!("member {name} is {state}"))
+}
+
+fn add_service_reasons(
+    cx: &PlanContext<'_>,
+    pacemaker: &PacemakerState,
+    status: &ManagerStatus,
+    degraded: &mut ProblemList,
+    unknown: &mut ProblemList,
+) {
     for ServiceStatus { name, state, waits_for, failure, .. } in &status.services {
-        let desired = cx.spec.services[name].state;
+        let (desired, service) = (cx.spec.services[name].state, name.to_string());
         match (state, failure) {
             (Some(ServicePhase::Started), _) if desired != Some(ServiceState::Absent) => {}
             (Some(ServicePhase::Stopped), _) if desired != Some(ServiceState::Started) => {}
@@ -208,23 +246,32 @@ fn add_reasons(
                 degraded.push(format!("service {name} still runs, although the spec removes it: run {apply}"));
             }
             (Some(ServicePhase::Failed), Some(failure)) => {
-                degraded.push(format!("service {name} has failed: {failure}"));
+                let fault = Fault::Failed { service, reason: failure.clone() };
+                degraded.push(fault.because(format!("service {name} has failed: {failure}")));
             }
             // A secret that cannot be read blocks the whole configuration.
             (Some(ServicePhase::NotConfigured), _) => {
                 let secret =
                     cx.spec.fence_devices.iter().find_map(|(name, it)| agent_secrets::unreadable(cx, name, it));
                 let why = secret.unwrap_or_else(|| format!("run {}", cx.suggest(Next::Apply)));
-                degraded.push(format!("service {name} is not configured: {why}"));
+                degraded.push(Fault::Outage { service }.because(format!("service {name} is not configured: {why}")));
             }
             (Some(state), _) => {
                 let why = waits_for.as_ref().or(failure.as_ref()).map(|why| format!(": {why}")).unwrap_or_default();
-                degraded.push(format!("service {name} is {state}{why}"));
+                let awaited = waits_for.as_ref().and_then(|_| gates::why_closed(cx, pacemaker, name)?.awaited);
+                let fault = match (state, awaited) {
+                    (_, Some(node)) => Fault::node(&node, NodeFault::Awaited),
+                    (ServicePhase::Starting, _) if failure.is_none() => Fault::Waiting { service },
+                    (ServicePhase::Starting | ServicePhase::Waiting | ServicePhase::Failed, _) => {
+                        Fault::Outage { service }
+                    }
+                    _ => Fault::Other,
+                };
+                degraded.push(fault.because(format!("service {name} is {state}{why}")));
             }
-            (None, _) => unknown.extend(
-                unreachable_owner(cx, pacemaker, name)
-                    .map(|node| format!("service {name} last ran on {node}, which does not answer")),
-            ),
+            (None, _) => unknown.extend(unreachable_owner(cx, pacemaker, name).map(|node| {
+                Fault::symptom_of(node).because(format!("service {name} last ran on {node}, which does not answer"))
+            })),
         }
     }
 }

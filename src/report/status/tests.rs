@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::desired::Spec;
-use crate::model::{AbsPath, Answer, Facts, Failure, Intent, Plan, Verdict, Work};
+use crate::model::{AbsPath, Answer, Facts, Failure, Impact, Intent, Output, Plan, Verdict, Work};
 use crate::run::observe::observe;
 use crate::simulation::cluster_gen;
 use crate::simulation::harness::{self, WorldClock, with_paused_clock};
@@ -164,4 +164,22 @@ fn a_disk_that_hangs_is_reported_although_its_node_answers() {
     let status = status(&PlanContext::new(&spec, &facts, &intent));
     let expected = "bricks cannot be read: node02: no answer within 20s";
     assert!(status.because.iter().any(|why| why == expected), "{:?}", status.because);
+}
+
+#[test]
+fn a_failing_disk_is_the_one_cause_of_its_stale_replica() {
+    let (spec, sim) = deployed_from(include_bytes!("../../../tests/specs/quickstart.yaml"));
+    sim.world().kill_brick(&Machine::from("node02"), "/bricks/data/brick");
+    sim.world().advance(30_000);
+    let (mut facts, intent) = (Facts::default(), Intent::default());
+    with_paused_clock(observe(&spec, &intent, &sim, &WorldClock(&sim), &mut facts));
+    // A simulated disk has no errors.
+    let stdout = "false\t-\ndisk\t86400 5 /dev/sdb has refused a write\ndefect\twrite \n".to_owned();
+    let answer = Answer::new(Ok(Output { stdout, ..Output::default() }), jiff::Timestamp::UNIX_EPOCH);
+    facts.record(&NodeName::new("node02").unwrap(), crate::features::lockstep::program::vitals("data").command, answer);
+    let Status { situation, because, .. } = status(&PlanContext::new(&spec, &facts, &intent));
+    assert_eq!((situation.severity, situation.effect.as_str()), (Impact::AtRisk, "db is running on node01"));
+    assert!(situation.cause.unwrap().starts_with("a disk of node02 is failing: disk /dev/sdb"));
+    assert_eq!(situation.action.unwrap().command.unwrap().node.as_deref(), Some("node02"));
+    assert!(because.len() > 2 && situation.other_problems.is_empty(), "{:?}", situation.other_problems);
 }

@@ -19,9 +19,9 @@ fn after_a_total_power_loss_the_mail_leads_to_a_running_service_without_the_lost
     black_out(&lab);
 
     let mail = inbox.next_message();
-    assert!(mail.lines().next().unwrap().ends_with(": node02 has not come back"), "{mail}");
-    assert_eq!(mail.matches("\n- service service01 is down: it waits for node02").count(), 1, "{mail}");
-    let command = mail.split_once("Then, in the folder of the spec, run `").unwrap().1.split_once('`').unwrap().0;
+    assert!(mail.lines().next().unwrap().contains(": service01 is down (node02 has not come back"), "{mail}");
+    assert_eq!(mail.matches("cluster recover").count(), 1, "{mail}");
+    let command = mail.split_once("Type this in the folder of the spec:").unwrap().1.trim().lines().next().unwrap();
     assert_eq!(lab.owner("node01", SERVICE), None, "the service started although its replica may be stale");
     lab.shell(&format!("{command} --yes")).exits(1).prints("add `--off node02`");
     let began = Instant::now();

@@ -33,7 +33,7 @@ fn draining_and_resuming_each_node_under_load_loses_no_rows() {
     run_node_command(&lab, "drain", "node02", &spec, "node02 is drained and can be switched off");
     lab.sh("node02", NO_DAEMON_RUNS);
     let resume = format!("`bricklayer node resume node02 {spec}` brings it back");
-    lab.bricklayer(&["status", &spec]).exits(2).prints(&resume);
+    lab.bricklayer(&["status", "-v", &spec]).exits(2).prints(&resume);
     lab.bricklayer(&["apply", "--yes", &spec]).exits(3).prints("node02 is drained");
     lab.sh("node02", NO_DAEMON_RUNS);
     lab.bricklayer(&["node", "drain", "node01", &spec]).exits(3).prints("cannot run on another node");

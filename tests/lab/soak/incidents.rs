@@ -71,7 +71,7 @@ fn if_the_only_current_replica_is_put_back_to_a_snapshot_the_service_waits_for_r
     for node in NODES {
         lab.sh(node, "! grep ' /gldata00 ' /proc/mounts");
     }
-    lab.bricklayer(&["status", spec]).exits(2).prints("service recover");
+    lab.bricklayer(&["status", "-v", spec]).exits(2).prints("service recover");
 
     lab.bricklayer(&["service", "recover", SERVICE, "--from=node02", "--discard=node01", spec]).exits(0);
     lab.wait_for_service_on("node02", SERVICE);
@@ -114,7 +114,7 @@ fn a_hung_daemon_is_reported_and_restarted_so_that_writes_outlast_its_link() {
     Fault::DaemonHangs.cause(lab, standby);
     let start = Instant::now();
     sleep(Duration::from_secs(14));
-    lab.bricklayer(&["status", &cluster.spec]).exits(2).prints("lockstep daemon");
+    lab.bricklayer(&["status", "-v", &cluster.spec]).exits(2).prints("lockstep daemon");
     Fault::LinkDown("storage").cause(lab, standby);
     lab.wait_until_within(Duration::from_secs(30).saturating_sub(start.elapsed()), standby, &has_restarted);
     cluster.assert_writes_within(active, Duration::from_secs(30));

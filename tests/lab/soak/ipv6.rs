@@ -50,7 +50,7 @@ fn assert_deploys_and_fails_over(lab: &Lab, spec: &str) {
     lab.wait_until(&active, "systemctl is-active pacemaker");
     lab.apply(spec).exits(0);
     client.stop().assert_no_rows_lost(lab, FLOATING);
-    lab.bricklayer(&["status", spec]).exits(0).prints("healthy");
+    lab.bricklayer(&["status", "-v", spec]).exits(0).prints("healthy");
 }
 
 #[test]

@@ -170,7 +170,7 @@ fn the_service_fails_over_if_fencing_succeeds_after_forty_seconds_and_the_node_s
     lab.unblock_hypervisor(standby);
     lab.wait_until_fenced(standby, active);
     lab.wait_for_service_on(standby, SERVICE);
-    lab.bricklayer(&["status", &cluster.spec])
+    lab.bricklayer(&["status", "-v", &cluster.spec])
         .prints(&format!("only the replica of volume data00 on {standby} is current"));
     sleep(STEADY_TIME);
     lab.set_hypervisor_mode("works");

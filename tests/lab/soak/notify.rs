@@ -1,6 +1,7 @@
 //! Tests what the nodes do while bricklayer does not run: they report incidents, and renew their certificates.
 
 use std::fs;
+use std::iter::repeat_with;
 use std::time::Duration;
 
 use crate::lab::functional::backups::{BackedUp, NODES, SCHEDULED_WITHIN};
@@ -72,15 +73,67 @@ fn failed_fencing_and_a_second_problem_are_reported_on_debian_13() {
     let (lab, mut inbox) = (&cluster.lab, deploy(&cluster));
     lab.set_hypervisor_mode("hangs");
     lab.run(&["cut", "node01"]).exits(0);
-    inbox.read_until(&["service service01 is down", "fencing of node01 fails", "`bricklayer node confirm-off node01 "]);
+    inbox.read_until(&[
+        "service service01 is down",
+        "fencing of node01 fails",
+        "  bricklayer node confirm-off node01 ",
+    ]);
     lab.set_hypervisor_mode("only-off");
     inbox.expect(&["resolved: ", "service service01 runs on node02", "Still open:\n- node01 is offline"]);
     fill(&cluster, "node02", "/gldata00");
-    inbox.expect(&["the image on volume data00 is 9", "raise its `size`", "Still open:\n- node01 is offline"]);
+    inbox.expect(&[
+        "the image on volume data00 is 9",
+        "raise its `storage` or `size`",
+        "Still open:\n- node01 is offline",
+    ]);
     lab.sh("node02", "rm /gldata00/filler");
     inbox.expect(&["resolved: the image on volume data00 is less than 90% full"]);
     lab.run(&["boot", "node01"]).exits(0);
     inbox.expect(&["all clear: node01 is back"]);
+}
+
+/// Waits for the message with this subject, and checks that `status` begins alike.
+#[track_caller]
+fn assert_both_say(cluster: &BackedUp, inbox: &mut Inbox<'_>, effect: &str, cause: &str) -> String {
+    let subject = format!(": {effect} ({cause}");
+    let mail = repeat_with(|| inbox.next_message()).find(|it| it.lines().next().unwrap().contains(&subject)).unwrap();
+    cluster.run("status").exits(2).prints(&format!("Effect {effect} Cause {cause}"));
+    mail
+}
+
+fn command_of(mail: &str) -> &str {
+    mail.split_once("Type this ").and_then(|(_, rest)| rest.lines().nth(2)).expect("it has a command").trim()
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn the_mail_and_status_begin_with_the_same_effect_and_cause() {
+    let cluster = BackedUp::boot(Release::Bookworm, "ssh");
+    edit(&cluster, "    path: /gldata00\n", "    path: /gldata00\n    image: {size: 600MiB}\n");
+    let (lab, mut inbox) = (&cluster.lab, deploy(&cluster));
+    // The plug is pulled while the nodes take a move for planned.
+    cluster.run("backup run nightly").exits(0);
+    lab.set_hypervisor_mode("only-off");
+    lab.run(&["cut", "node01"]).exits(0);
+    let mail = assert_both_say(&cluster, &mut inbox, "service01 is running on node02", "node01 is off or disconnected");
+    assert!(["node01 is offline", "has moved from node01"].iter().all(|it| mail.contains(it)), "{mail}");
+
+    lab.sh("node02", "fallocate -l $(($(stat -fc '%a * %S' /gldata00) - 4000000)) /gldata00/filler");
+    let mail =
+        assert_both_say(&cluster, &mut inbox, "service01 cannot save changes", "the storage of service01 is full");
+    assert!(command_of(&mail).starts_with("bricklayer apply") && mail.contains("\n- node01 is off or"), "{mail}");
+}
+
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn the_command_in_the_mail_ends_the_failure_of_a_backup() {
+    let cluster = BackedUp::boot(Release::Bookworm, "ssh");
+    let (lab, mut inbox) = (&cluster.lab, deploy(&cluster));
+    lab.run(&["repository", "ssh", "off"]).exits(0);
+    let mail = assert_both_say(&cluster, &mut inbox, "service01 is running on node01", "backup nightly fails");
+    lab.run(&["repository", "ssh"]).exits(0);
+    lab.shell(command_of(&mail)).exits(0);
+    inbox.read_until(&["all clear", "OK: service01 is running on node01."]);
 }
 
 /// `web` serves a page that its check fetches. `app` cannot start while `/run/broken` exists, and then logs its secret.
@@ -120,12 +173,16 @@ fn each_service_has_one_line_with_the_message_of_its_program() {
         "mv /gldata00/pgsql/global/pg_control /root && kill -9 $(head -n 1 /gldata00/pgsql/postmaster.pid)",
     );
 
-    let causes = ["(error: bad key ***)", "(HTTP 404 File not found)", "service service01 is down: the start of"];
+    let causes = ["(error: bad key ***)", "(HTTP 404 File not found)", "service service01 has failed: the start of"];
     let mut all = String::new();
     while !causes.iter().all(|cause| all.contains(cause)) {
         let message = inbox.next_message();
+        let (first_lines, details) = message.split_once(" reports at ").unwrap();
         for service in ["web", "app", SERVICE] {
-            assert!(message.matches(&format!("\n- service {service} ")).count() <= 1, "{message}");
+            let lines = [(first_lines, "\nCause:"), (first_lines, "\n-"), (details, "\n-")];
+            let [cause, others, listed] =
+                lines.map(|(it, start)| it.matches(&format!("{start} service {service} ")).count());
+            assert!(cause + others <= 1 && listed <= 1, "{message}");
         }
         assert!(["Simulated", "asyncmon", "hiddenkey", "esolved"].iter().all(|it| !message.contains(it)), "{message}");
         all += &message;

@@ -108,7 +108,7 @@ impl Office {
 
     fn hang_both_programs(&self) {
         self.lab.sh("node01", "systemctl kill --signal=STOP nginx mariadb");
-        let status = self.run("status");
+        let status = self.run("status -v");
         status.exits(2).prints("service web does not answer").prints("service maria does not answer");
         status.prints("/var/log/nginx/error.log");
         self.await_recoveries(2);

@@ -165,7 +165,7 @@ fn a_changed_key_reaches_the_nodes(cluster: &Cluster) {
     // A new comment changes the file, and the hypervisor still accepts the key.
     lab.shell("ssh-keygen -q -c -C rotated -f fence_key").exits(0);
     lab.sh("node02", &format!("rm {KEY}"));
-    cluster.run("status").exits(2).prints("degraded").prints(&format!("Identity file {KEY} does not exist"));
+    cluster.run("status -v").exits(2).prints("degraded").prints(&format!("Identity file {KEY} does not exist"));
     cluster.repair();
     let key = std::fs::read_to_string(lab.path("fence_key")).unwrap();
     for node in NODES {
@@ -178,7 +178,7 @@ fn a_wrong_password_shows_the_message_of_the_agent(cluster: &Cluster) {
     cluster.set_secret("bmc.password", "wrong");
     let applied = cluster.run("apply");
     assert!(applied.code != 0 && !applied.prints(MESSAGE).stdout.contains("up to date"));
-    cluster.run("status").exits(2).prints(MESSAGE);
+    cluster.run("status -v").exits(2).prints(MESSAGE);
     cluster.set_secret("bmc.password", "secret");
     cluster.repair();
 }

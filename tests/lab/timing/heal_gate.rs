@@ -37,7 +37,7 @@ pub fn assert_service_waits(lab: &Lab, spec: &str, on: &str, sentence: &str) {
         assert!(!lab.is_mounted(on, "data00", "/gldata00"), "{on} has mounted a stale replica");
         sleep(Duration::from_secs(1));
     }
-    lab.bricklayer(&["status", spec]).exits(2).prints(sentence);
+    lab.bricklayer(&["status", "-v", spec]).exits(2).prints(sentence);
 }
 
 /// Asks node `on` whether Pacemaker's attributes mark the replica of `node` as safe to start services from.

@@ -10,7 +10,7 @@ use crate::desired::rules::services::ServiceResource;
 use crate::desired::{Exception, Resource};
 use crate::features::neighbours::sockets;
 use crate::features::supervisor::files::PROGRAM;
-use crate::model::{Next, NodeName, Observed, ServiceName};
+use crate::model::{Fault, Next, NodeName, Observed, Problem, ServiceName};
 use crate::observed::pacemaker::PacemakerState;
 use crate::observed::{PlanContext, programs};
 use crate::tools::node;
@@ -19,7 +19,7 @@ use crate::tools::node::programs::{RunningPrograms, Socket};
 #[derive(Default)]
 pub(super) struct AddressReport {
     /// By the id of the resource.
-    pub(super) problems: Vec<(String, String)>,
+    pub(super) problems: Vec<(String, Problem)>,
     pub(super) notices: Vec<String>,
 }
 
@@ -111,7 +111,8 @@ fn probe(cx: &PlanContext<'_>, own: &Probe<'_>, all: &[Probe<'_>], report: &mut 
         (Some(Some(reason)), _) => {
             let restart = cx.suggest(Next::Restart(name));
             let hint = format!("check the firewall of {node} and the port of {id}, then run {restart}");
-            report.problems.push((id, format!("service {name} does not answer on {target}: {reason}; {hint}")));
+            let text = format!("service {name} does not answer on {target}: {reason}; {hint}");
+            report.problems.push((id, Fault::Outage { service: name.to_string() }.because(text)));
         }
         // A firewall may admit only the clients, which no node can check.
         (Some(None), Some((client, reason))) => report.notices.push(format!(

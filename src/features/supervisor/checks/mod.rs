@@ -12,7 +12,9 @@ use crate::desired::roles::SpecRules;
 use crate::desired::{Spec, conditions};
 use crate::features::snapshots;
 use crate::model::Risk;
-use crate::model::{Cause, Findings, Next, NodeName, Observed, Step, Subject, SubjectKind, UnknownReason, Verb};
+use crate::model::{
+    Cause, Fault, Findings, Next, NodeName, Observed, Problem, Step, Subject, SubjectKind, UnknownReason, Verb,
+};
 use crate::observed::PlanContext;
 use crate::observed::failover::takeover::{Gaps, Takeover};
 use crate::observed::roles::TakeoverCheck;
@@ -108,25 +110,30 @@ fn await_answer(cx: &PlanContext<'_>, resource: &CheckedResource<'_>) -> Option<
 }
 
 impl Problems for HealthChecks {
-    fn problems(&self, cx: &PlanContext<'_>) -> Vec<String> {
-        let problem = |resource: CheckedResource<'_>| {
-            let CheckedResource { service, id, node, result, .. } = &resource;
-            match result {
-                Some(Observed::Known(_)) => resource.failure().map(|reason| {
-                    let log = resource.log_hint(cx);
-                    let effect = if resource.is_proxy { "has a fault" } else { "does not answer" };
-                    format!("service {service} {effect}: the check of {id} fails on {node}: {reason}; {log}")
-                }),
-                Some(Observed::Unknown(why)) => Some(format!("the check of {id} has no result: {why}")),
-                Some(Observed::Pending(_)) | None => {
-                    Some(format!("{node} lacks the current check of {id}: run {}", cx.suggest(Next::Apply)))
-                }
-            }
+    fn outages(&self, cx: &PlanContext<'_>) -> Vec<Problem> {
+        let failure = |resource: CheckedResource<'_>| {
+            let CheckedResource { service, id, node, .. } = &resource;
+            let reason = format!("the check of {id} fails on {node}: {}", resource.failure()?);
+            let effect = if resource.is_proxy { "has a fault" } else { "does not answer" };
+            let text = format!("service {service} {effect}: {reason}; {}", resource.log_hint(cx));
+            let fault = Fault::Unresponsive { service: service.to_string(), reason };
+            Some(if resource.is_proxy { text.into() } else { fault.because(text) })
         };
         let is_new =
-            |(id, _): &(String, String)| !CheckedResource::all(cx).any(|it| it.id == *id && it.failure().is_some());
-        let unanswered = addresses::observe(cx).problems.into_iter().filter(is_new).map(|(_, sentence)| sentence);
-        CheckedResource::all(cx).filter_map(problem).chain(unanswered).collect()
+            |(id, _): &(String, Problem)| !CheckedResource::all(cx).any(|it| it.id == *id && it.failure().is_some());
+        let unanswered = addresses::observe(cx).problems.into_iter().filter(is_new).map(|(_, problem)| problem);
+        CheckedResource::all(cx).filter_map(failure).chain(unanswered).collect()
+    }
+
+    fn problems(&self, cx: &PlanContext<'_>) -> Vec<String> {
+        let problem = |CheckedResource { id, node, result, .. }: CheckedResource<'_>| match result {
+            Some(Observed::Known(_)) => None,
+            Some(Observed::Unknown(why)) => Some(format!("the check of {id} has no result: {why}")),
+            Some(Observed::Pending(_)) | None => {
+                Some(format!("{node} lacks the current check of {id}: run {}", cx.suggest(Next::Apply)))
+            }
+        };
+        CheckedResource::all(cx).filter_map(problem).collect()
     }
 }
 

@@ -122,7 +122,7 @@ fn an_unreachable_repository_neither_fills_the_volume_nor_delays_a_move() {
         lab.psql(VIP, "SELECT txid_current(), pg_switch_wal()");
         sleep(Duration::from_secs(1));
     }
-    cluster.run("status").exits(2).prints("the archive has a gap");
+    cluster.run("status -v").exits(2).prints("the archive has a gap");
     cluster.run(&format!("service relocate service01 --to {standby} --timeout 40s")).exits(0);
 
     lab.run(&["repository", "ssh"]).exits(0);

@@ -70,7 +70,7 @@ fn recover_without_node02(lab: &Lab, spec: &str, why_it_waits: &str) {
     );
     sleep(GATE_UPDATE_TIME);
     assert_eq!(lab.owner("node01", SERVICE), None, "the service started although its replica may be stale");
-    lab.bricklayer(&["status", spec]).exits(2).prints(why_it_waits);
+    lab.bricklayer(&["status", "-v", spec]).exits(2).prints(why_it_waits);
 
     let recover = ["service", "recover", SERVICE, "--from", "node01", "--off", "node02", spec];
     let began = Instant::now();

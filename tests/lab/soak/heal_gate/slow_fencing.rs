@@ -73,7 +73,7 @@ fn in_a_partition_a_service_does_not_fail_over_if_fencing_hangs_or_finishes_too_
         sleep(OBSERVATION_TIME);
         assert!(!lab.can_write_to_volume("node02"), "node02 runs the service without rows that node01 acknowledged");
     });
-    lab.bricklayer(&["status", &spec]).exits(2).prints("may be stale, and node01 is not available");
+    lab.bricklayer(&["status", "-v", &spec]).exits(2).prints("may be stale, and node01 is not available");
     lab.wait_until_booted("node01");
     reconnect(&lab, &spec, "node02");
     log.assert_no_rows_lost(&lab, VIP);

@@ -20,7 +20,7 @@ fn the_state_of_a_powered_off_node_is_unknown_and_it_heals_after_booting() {
     assert_eq!((plan.ids("run"), plan.ids("blocked")), (vec![], vec!["node/node02/look"]));
     let applied = lab.bricklayer(&["apply", "--yes", "--allow", "disruptive,destructive", &spec]);
     applied.exits(3).prints("query node02 blocked: cannot be reached");
-    lab.bricklayer(&["status", &spec]).exits(2).prints("node02 does not answer");
+    lab.bricklayer(&["status", "-v", &spec]).exits(2).prints("node02 does not answer");
     assert_eq!(lab.journal(), journal, "a step ran although node02 is off");
     assert_eq!(marks(), before);
 
