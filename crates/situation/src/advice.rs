@@ -141,9 +141,10 @@ fn of_nodes(picture: &Picture, first: &str, state: NodeFault, names: &Names) -> 
             format!("{all} {has} failed, and the cluster has reset {it}"),
             run("see what has happened".to_owned(), "status --history"),
         ),
-        NodeFault::Silent => {
-            (format!("{all} {does} not answer"), run(format!("{check}; if both work, see why the login fails"), "plan"))
-        }
+        NodeFault::Silent => (
+            format!("{all} {does} not answer"),
+            run(format!("{check}; if you find no fault, see why the login fails"), "plan"),
+        ),
     };
     Advice { cause, remedy }
 }

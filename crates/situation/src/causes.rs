@@ -36,7 +36,6 @@ fn rank(fault: &Fault) -> u8 {
         Fault::StorageFull { .. } if fault.is_full() => 2,
         Fault::Failed { .. } | Fault::Unresponsive { .. } | Fault::Outage { .. } | Fault::Unwritable { .. } => 3,
         Fault::NoQuorum | Fault::NoManager | Fault::Waiting { .. } => 4,
-        Fault::Node { state: NodeFault::Silent, .. } => 14,
         Fault::Stopped { .. } => 5,
         Fault::Node { .. } => 6,
         Fault::DiskFailing { .. } => 7,
@@ -46,7 +45,7 @@ fn rank(fault: &Fault) -> u8 {
         Fault::Other => 11,
         Fault::Drift { .. } | Fault::BackupSymptom { .. } => 12,
         Fault::Resync { .. } | Fault::Stale { .. } => 13,
-        Fault::Moved { .. } | Fault::Symptom { .. } => 15,
+        Fault::Moved { .. } | Fault::Symptom { .. } => 14,
     }
 }
 

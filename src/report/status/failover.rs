@@ -40,8 +40,9 @@ pub(super) fn status(cx: &PlanContext<'_>, reasons: Reasons<'_>) -> Vec<Failover
         let specific = readiness.gaps.on_node.clone();
         let status = summarize(readiness);
         let sentence = status.sentence();
+        let fault = if cx.answers(&status.node) { Fault::Other } else { Fault::symptom_of(&status.node) };
         match status.ready {
-            Some(false) if !is_degraded => degraded.push(sentence),
+            Some(false) if !is_degraded => degraded.push(fault.because(sentence)),
             Some(false) if !specific.is_empty() => {
                 degraded.push(FailoverStatus { missing: specific, ..status.clone() }.sentence());
             }

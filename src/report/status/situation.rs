@@ -53,10 +53,9 @@ fn workloads(cx: &PlanContext<'_>, status: &Status) -> Vec<Workload> {
 
 fn service_activity(cx: &PlanContext<'_>, status: &Status, service: &ServiceStatus) -> Activity {
     match service.state {
-        Some(ServicePhase::Started) => Activity::Running(service.owner.clone()),
         Some(ServicePhase::Stopped | ServicePhase::Stopping) => Activity::Stopped,
         Some(ServicePhase::Frozen) if service.owner.is_none() => Activity::Stopped,
-        Some(ServicePhase::Frozen) => Activity::Running(service.owner.clone()),
+        Some(ServicePhase::Started | ServicePhase::Frozen) => Activity::Running(service.owner.clone()),
         Some(ServicePhase::Starting | ServicePhase::Waiting | ServicePhase::Failed | ServicePhase::NotConfigured) => {
             Activity::Down
         }
