@@ -71,7 +71,8 @@ impl Fixture {
         let unsafe_bricks =
             if self.read(&format!("state/{cluster}/world.json")).contains("\"dirsync\":true") { 0 } else { 2 };
         let text = self.expect(if unsafe_bricks == 0 { 0 } else { 2 }, "status", &format!("{cluster}.yaml"));
-        assert_eq!(["problem:", "without `dirsync`"].map(|it| text.matches(it).count()), [unsafe_bricks; 2], "{text}");
+        let [first, others, unsynced] = [" Cause ", "problem:", "without `dirsync`"].map(|it| text.matches(it).count());
+        assert_eq!([first + others, unsynced], [unsafe_bricks; 2], "{text}");
     }
 
     /// Asserts that a command fails, and returns standard error on one line.
