@@ -3,7 +3,7 @@
 //! The planner makes all decisions. A successful command does not prove that its step is complete: only the next
 //! observation does.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -11,8 +11,8 @@ use futures::future::join_all;
 use super::journal::{Journal, JournalEntry};
 use super::observe::Clock;
 use crate::model::{
-    Command, Failure, Hazard, Lane, Lease, NodeName, Outcome, PlannedStep, Run, SecretError, Sentence, Step, StepId,
-    Work,
+    Command, Failure, Hazard, Lane, Lease, NodeName, Outcome, PlannedStep, Risk, Run, SecretError, Sentence, Step,
+    StepId, SubjectKind, Verb, Work,
 };
 use crate::tools::rgmanager::clustat;
 use crate::tools::{self, Judgement};
@@ -53,7 +53,10 @@ pub enum TaskResult {
     RetriesExhausted(String),
 }
 
-/// Selects the ready steps to run next: at most one Gluster change, at most one Pacemaker change, and all others.
+/// Selects the ready steps to run next: one Gluster change, one Pacemaker change, and all others.
+///
+/// Gluster changes that set up different volumes count as one, and run in order. Otherwise the number of observations
+/// would grow with the number of volumes, as the time of each observation does.
 ///
 /// Steps that put quorum at risk run only when no other step is ready. While they run, services move, and Pacemaker
 /// accepts no configuration.
@@ -61,16 +64,25 @@ pub fn select_tasks<'a>(ready: impl Iterator<Item = &'a PlannedStep>) -> Vec<Tas
     let (quorum_steps, other_steps): (Vec<&PlannedStep>, Vec<&PlannedStep>) =
         ready.partition(|step| step.hazards.contains(&Hazard::Quorum));
     let steps = if other_steps.is_empty() { quorum_steps } else { other_steps };
-    let mut used_lanes = BTreeSet::new();
-    let mut tasks = Vec::new();
+    let mut selected: Vec<(Task, Option<&str>)> = Vec::new();
     for step in steps {
-        let Some(task) = task(step) else { continue };
-        if task.lane != Lane::Free && !used_lanes.insert(task.lane) {
-            continue;
+        let (Some(task), volume) = (task(step), volume_set_up_by(step)) else { continue };
+        let can_follow = |(earlier, other): &(Task, Option<&str>)| {
+            earlier.node == task.node && volume.zip(*other).is_some_and(|(own, other)| own != other)
+        };
+        if task.lane == Lane::Free || selected.iter().filter(|(it, _)| it.lane == task.lane).all(can_follow) {
+            selected.push((task, volume));
         }
-        tasks.push(task);
     }
-    tasks
+    selected.into_iter().map(|(task, _)| task).collect()
+}
+
+/// The volume that `step` creates, configures or starts, if that cannot change the plan for any other volume.
+fn volume_set_up_by(step: &Step) -> Option<&str> {
+    let is_harmless = step.hazards.is_empty() && matches!(&step.work, Work::Run(run) if run.risk == Risk::Safe);
+    let sets_up = matches!(step.subject.kind, SubjectKind::Volume | SubjectKind::Tls)
+        && matches!(step.verb, Verb::Create | Verb::Set | Verb::Start);
+    (step.changes_pool() && is_harmless && sets_up).then_some(step.subject.name.as_str())
 }
 
 fn task(step: &Step) -> Option<Task> {
