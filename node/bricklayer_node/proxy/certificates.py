@@ -9,12 +9,14 @@ from contextlib import suppress
 
 from ..commands import RESTART_IS_USELESS, TRY_LATER, try_run
 from .browser import Browser
-from .settings import LOADED, Settings, Site
+from .settings import FILE, LOADED, Settings, Site
 
 # Caddy renews a certificate when a third of its time is left, so this allows for some failed attempts.
 WARNING_SHARE = 1 / 6
 LONGEST_WARNING_SECONDS = 14 * 86400
 RETRY = "to order it again at once, run `systemctl reload bricklayer-proxy` there"
+REPLACE = "replace its file, which is named in `certificates` of the spec, and run `bricklayer apply`"
+ISSUE = "`bricklayer apply` issues a new one"
 
 
 def order_error(name: str) -> str:
@@ -29,6 +31,7 @@ def order_error(name: str) -> str:
 
 def fault(browser: Browser, site: Site, address: str) -> tuple[int, str]:
     """Returns the status of the check, and its message."""
+    is_missing = False
     try:
         with browser.connect(site.name, address) as connection:
             fields = connection.getpeercert() or {}
@@ -40,12 +43,15 @@ def fault(browser: Browser, site: Site, address: str) -> tuple[int, str]:
         problem = f"a browser refuses the certificate of {site.name}: {error.verify_message}"
     except ssl.SSLError:
         problem = f"{site.name} has no certificate"
-        if not site.certificate and not order_error(site.name):
-            return TRY_LATER, f"the certificate of {site.name} is being ordered"
+        is_missing = True
     if site.certificate:
-        return RESTART_IS_USELESS, f"{problem}: correct its source in the spec, and apply that"
-    reason = order_error(site.name)
-    return RESTART_IS_USELESS, f"{problem}: ACME reports {reason}; {RETRY}" if reason else problem
+        is_users = site.certificate.is_relative_to(FILE.parent)
+        return RESTART_IS_USELESS, f"{problem}: {REPLACE if is_users else ISSUE}"
+    if reason := order_error(site.name):
+        return RESTART_IS_USELESS, f"{problem}: ACME reports {reason}; {RETRY}"
+    if is_missing:
+        return TRY_LATER, f"the certificate of {site.name} is being ordered"
+    return RESTART_IS_USELESS, problem
 
 
 def worst_fault(settings: Settings) -> tuple[int, str]:

@@ -75,19 +75,32 @@ def prepare() -> None:
         remove_incomplete(settings.storage)
 
 
-def reload() -> None:
-    """Caddy keeps its old configuration if it refuses the new one. A reload also retries each failed order."""
-    text = FILE.read_text()
-    body = configure(parse(text))
+def load(configuration: str) -> None:
     connection = http.client.HTTPConnection("localhost")
     connection.sock = socket.socket(socket.AF_UNIX)
     connection.sock.connect(str(caddy.ADMIN_SOCKET))
-    note_loaded(text)
-    connection.request("POST", "/load", body, {"Content-Type": "application/json", "Cache-Control": "must-revalidate"})
+    headers = {"Content-Type": "application/json", "Cache-Control": "must-revalidate"}
+    connection.request("POST", "/load", configuration, headers)
     if (response := connection.getresponse()).status != 200:
         raise OSError(f"Caddy refuses its settings: {response.read().decode(errors='replace')}")
 
 
+def reload() -> None:
+    """Caddy keeps its old configuration if it refuses the new one. A reload also retries each failed order."""
+    old, new = LOADED.read_text(), FILE.read_text()
+    try:
+        configuration = configure(parse(new))
+        # An order can fail before Caddy answers, and the check reads only the failures since this note.
+        note_loaded(new)
+        load(configuration)
+    except OSError:
+        note_loaded(old)
+        firewall.close(parse(old).closed)
+        raise
+
+
 def clean() -> None:
     shutil.rmtree(STATE, ignore_errors=True)
-    firewall.close([])
+    # After a crash, the programs behind the proxy still run.
+    if os.environ.get("SERVICE_RESULT") == "success":
+        firewall.close([])

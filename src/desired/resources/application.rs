@@ -48,7 +48,7 @@ pub(crate) fn relative_twin(path: &str) -> String {
     format!("./host/{}", names.collect::<Vec<_>>().join("/").replace(':', "-"))
 }
 
-#[derive(Default, PartialEq, Eq)]
+#[derive(Clone, Default, PartialEq, Eq)]
 pub(crate) struct Application {
     pub(crate) containers: BTreeMap<String, AppContainer>,
     /// The values that no message may show.

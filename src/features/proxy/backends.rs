@@ -10,8 +10,9 @@ use super::lookups::proxies;
 use crate::desired::resources::application::AppContainer;
 use crate::desired::resources::ports::PortMapping;
 use crate::desired::resources::proxy::{Backend, PORTS};
+use crate::desired::shared_folders::depends;
 use crate::desired::{Resource, Service, ServiceState, Spec};
-use crate::model::{Findings, ServiceName, SpecPath};
+use crate::model::{Findings, Relation, ServiceName, SpecPath};
 
 /// A message and its hint.
 type Mistake = (String, String);
@@ -38,14 +39,28 @@ pub(in crate::features) fn connect(spec: &mut Spec, findings: &mut Findings) {
         let address = shared.filter(|_| *name == leader || service.addresses().next().is_none());
         connect_service(name, service, address, findings);
     }
+    let others = spec.present_services().filter(|(name, it)| **name != leader && has_open_port(it));
+    let can_wait =
+        |name: &&ServiceName| !depends(spec, &spec.services[&leader], &[Relation::With, Relation::After], name);
+    for name in others.map(|(name, _)| name).filter(can_wait).cloned().collect::<Vec<_>>() {
+        spec.services.entry(name).and_modify(|it| _ = it.after.insert(leader.clone()));
+    }
+}
+
+/// Whether only the proxy's firewall keeps clients from a port of the service. So it must never run without the proxy.
+pub(super) fn has_open_port(service: &Service) -> bool {
+    service.https.values().any(|it| it.container.is_none())
+}
+
+pub(super) fn is_program(resource: &Resource) -> bool {
+    matches!(resource, Resource::Systemd(_) | Resource::Lsb(_) | Resource::Ocf(_))
 }
 
 /// With `shared`, the service has no other address than this one of the proxy.
 fn connect_service(name: &ServiceName, service: &mut Service, shared: Option<IpAddr>, findings: &mut Findings) {
-    let is_program = |it: &Resource| matches!(it, Resource::Systemd(_) | Resource::Lsb(_) | Resource::Ocf(_));
     let has_program = service.resources.iter().any(is_program);
     let applications = service.resources.iter_mut().filter_map(|resource| match resource {
-        Resource::Compose(it) => Arc::get_mut(&mut it.application.0),
+        Resource::Compose(it) => Some(Arc::make_mut(&mut it.application.0)),
         _ => None,
     });
     let applications: Vec<_> = applications.collect();

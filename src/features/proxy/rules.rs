@@ -4,13 +4,15 @@ use std::collections::BTreeMap;
 
 use hyper::Uri;
 
+use super::backends::{has_open_port, is_program};
 use super::lookups::{WebSite, proxies, sites};
 use super::settings;
 use crate::desired::resources::Proxy;
 use crate::desired::resources::proxy::CertificateSource;
 use crate::desired::rules::services::ServiceResource;
-use crate::desired::{Spec, TlsSpec};
-use crate::model::{Findings, SpecPath};
+use crate::desired::shared_folders::depends;
+use crate::desired::{Resource, Service, Spec, TlsSpec};
+use crate::model::{Findings, Relation, ServiceName, SpecPath};
 
 /// The service that a spec without a proxy needs, as a line below `services`.
 pub(super) fn new_service(spec: &Spec) -> String {
@@ -50,7 +52,27 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
             let other = service.with.as_ref().map_or(name, |it| spec.first_leader(it));
             let hint = format!("add `with: {}` to service {other}", entry.service_name);
             findings.error(SpecPath::of(["services"]).at(name).at("with"), "dependency-conflict", message, hint);
+        } else if has_open_port(service) {
+            check_order(spec, &entry, (name, service), findings);
         }
+    }
+}
+
+fn check_order(spec: &Spec, proxy: &ServiceResource<'_>, service: (&ServiceName, &Service), findings: &mut Findings) {
+    let (name, service) = service;
+    let has_program = |it: &Resource| is_program(it) || matches!(it, Resource::Compose(_));
+    let (at, hint) = if name == proxy.service_name && service.resources[..proxy.index].iter().any(has_program) {
+        (proxy.path.clone(), "list `proxy` before the programs of this service".to_owned())
+    } else if name != proxy.service_name && !depends(spec, service, &[Relation::After], proxy.service_name) {
+        let hint = format!("let service {} run neither `with` nor `after` service {name}", proxy.service_name);
+        (SpecPath::of(["services"]).at(name).at("https"), hint)
+    } else {
+        return;
+    };
+    // A port that no program can have has its own error.
+    if service.resources.iter().any(has_program) {
+        let message = format!("the plain port of service {name} would be open until the proxy has started");
+        findings.error(at, "proxy-order", message, hint);
     }
 }
 

@@ -110,6 +110,21 @@ fn each_mistake_in_https_has_a_hint() {
 }
 
 #[test]
+fn a_program_with_a_port_on_the_node_never_runs_without_the_proxy() {
+    let files = Applications::new(ONE_PORT);
+    let program = "{systemd: {unit: pages}}";
+    let spec = files.spec(&[("app", "https: {a.lan: 80}")]);
+    let apart = format!("{spec}  pages: {{https: {{b.lan: 8000}}, resources: [{program}]}}\n");
+    let services = Cluster::blank(&apart).spec.services.clone();
+    assert!(services["pages"].after.contains("web") && services["app"].after.is_empty());
+    assert_shows(&validate(&apart.replace("web: {", "web: {after: [pages], ")), &["proxy-order", "nor `after`"]);
+
+    let beside = |resources: String| spec.replace("{proxy: {}}]", &format!("{resources}], https: {{b.lan: 8000}}"));
+    assert!(!validate(&beside(format!("{{proxy: {{}}}}, {program}"))).contains("error"));
+    assert_shows(&validate(&beside(format!("{program}, {{proxy: {{}}}}"))), &["proxy-order", "list `proxy` before"]);
+}
+
+#[test]
 fn the_labels_of_traefik_become_lines_that_work_when_pasted() {
     let files = Applications::new(
         "services:

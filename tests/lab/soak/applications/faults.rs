@@ -1,6 +1,7 @@
 //! Breaks the certificates and the programs behind the proxy, also beside a power cut.
 
 use std::fs;
+use std::thread::scope;
 
 use super::{ADDRESS, CHAT, Office, PDU, SCANS, SHOP};
 use crate::lab::harness::Release;
@@ -16,6 +17,13 @@ const SERVICES: &str = r#"  files:
           files:
             /etc/systemd/system/pages.service: {content: "[Service]\nExecStart=python3 -m http.server -d /srv/files 8080\n"}
 "#;
+/// Fails if port 8080 of a node accepts a connection within five seconds.
+const KNOCK: &str = "python3 -c \"import socket, time
+end = time.time() + 5
+while time.time() < end:
+    for node in '192.168.7.11', '192.168.7.12':
+        with socket.socket() as s: s.settimeout(0.05); assert s.connect_ex((node, 8080)), node
+    time.sleep(0.02)\"";
 const STORED: &str = "/srv/web/proxy/certificates/*/shop.example.com/shop.example.com";
 
 impl Office {
@@ -61,6 +69,15 @@ impl Office {
         for site in sites {
             self.await_that(&format!("{} answers", site[0]), || self.curl(*site, "").code == 0);
         }
+    }
+
+    fn assert_the_plain_port_is_closed_during(&self, work: impl FnOnce() + Send) {
+        scope(|threads| {
+            let work = threads.spawn(work);
+            while !work.is_finished() {
+                self.guide.lab.shell(KNOCK).exits(0);
+            }
+        });
     }
 
     fn assert_the_plain_port_stays_closed(&self) {
@@ -116,7 +133,7 @@ fn certificates_are_renewed_and_outlast_faults() {
     let spec = fs::read_to_string(lab.path(guide.spec)).unwrap();
     fs::write(lab.path(guide.spec), format!("{}{SERVICES}", spec.split_once("  files:\n").unwrap().0)).unwrap();
     office.assert_a_missing_record_is_named_and_the_order_is_repeated();
-    office.fail_over();
+    office.assert_the_plain_port_is_closed_during(|| office.fail_over());
     assert_eq!(office.certificates_issued(), 1, "a certificate outlasts a power cut right after `apply`");
     office.assert_the_plain_port_stays_closed();
     office.assert_renewals_reach_the_clients();
@@ -131,11 +148,10 @@ fn certificates_are_renewed_and_outlast_faults() {
     assert_eq!(office.certificates_issued(), 3);
 
     let active = office.active();
-    let program = || lab.sh(active, "systemctl show -p MainPID pages");
-    let before = program();
-    lab.sh(active, "systemctl kill --signal=KILL bricklayer-proxy");
-    office.await_pages();
-    assert_eq!(program(), before, "a restart of the proxy restarts nothing else");
+    office.assert_the_plain_port_is_closed_during(|| {
+        lab.sh(active, "systemctl kill --signal=KILL bricklayer-proxy");
+        office.await_pages();
+    });
 
     // The program cannot start on this node any more, so the proxy follows it.
     let broken = "mkdir /run/systemd/system/pages.service.d -p; cd /run/systemd/system/pages.service.d
