@@ -1,3 +1,6 @@
+# by_service: shortens the label at the end of each line. That of a resource `container` is SERVICE@NAME.
+by_service() { sed 's/@[^ ]*$//'; }
+
 # is_shared NAME: whether anything else uses the image with this name. Sets id, and others to its further names.
 # Each service has a name below localhost/ for it, and a pull adds names in one repository.
 is_shared() {
@@ -8,6 +11,6 @@ is_shared() {
   repositories=$(printf '%s\n' "$others" | sed 's/@.*//; s/:[^/]*$//' | sort -u | wc -l)
   tags=$(printf '%s\n' "$others" | grep -cv @) || :
   [ "$repositories" -gt 1 ] || [ "$tags" -gt 1 ] || printf '%s\n' "$others" | grep -q ^localhost/ ||
-    printf '%s\n' "$users" | grep "^$id " | grep -qvxF "$id ${service:-/}"
+    printf '%s\n' "$users" | by_service | grep "^$id " | grep -qvxF "$id ${service:-/}"
 }
 

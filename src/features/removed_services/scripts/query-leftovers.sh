@@ -6,13 +6,15 @@ shift 2
 print() { printf '%s\t%s\t%s\t%s\n' "$1" "$2" "${3:--}" "${4:--}"; }
 
 if [ -e /usr/local/lib/bricklayer/containers ] && command -v podman >/dev/null; then
-  containers=$(podman ps --all --filter "label=bricklayer.service=$service" --format '{{.Names}}')
-  for name in $containers; do print container "$name"; done
+  containers=$(podman ps --all --format '{{.Names}} {{index .Labels "bricklayer.service"}}')
+  for name in $(printf '%s\n' "$containers" | by_service | awk -v own="$service" '$2 == own { print $1 }'); do
+    print container "$name"
+  done
   for file in "/etc/containers/networks/bricklayer-$service.json" "/etc/containers/networks/bricklayer-$service"_*.json; do
     [ -f "$file" ] || continue
     name=$(basename -- "$file" .json)
     users=$(podman ps --all --filter "network=$name" --format 'service {{index .Labels "bricklayer.service"}}')
-    printf '%s' "$users" | grep -qvxF "service $service" || print network "$name"
+    printf '%s' "$users" | by_service | grep -qvxF "service $service" || print network "$name"
   done
   images=$(podman images --format '{{.Repository}}:{{.Tag}}')
   for name in $(printf '%s\n' "$images" | grep -e "^$repository:" -e '^localhost/bricklayer/[^/]*:' | sort -u); do
