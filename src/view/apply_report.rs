@@ -75,22 +75,27 @@ fn write_failed(page: &mut WrappedText, failed: &Failed, left: &Plan) {
     for line in why.lines() {
         page.paragraph(2, 4, &[(Paint::Plain, line)]);
     }
-    plan_text::write_dependents(page, 2, left, id);
+    plan_text::write_dependents(page, 2, &short_list(&plan_text::dependents(left, id)));
 }
 
 /// Prints what is left after an `apply` run: blocked steps not already listed as failed, and steps that can still run.
 fn write_remaining(page: &mut WrappedText, left: &Plan, failed: &[Failed]) {
     for step in left.blocked().filter(|step| !failed.iter().any(|failed| failed.id == step.id)) {
         plan_text::write_blocked_step(page, 0, step);
-        plan_text::write_dependents(page, 2, left, &step.id);
+        plan_text::write_dependents(page, 2, &short_list(&plan_text::dependents(left, &step.id)));
     }
     let remaining: Vec<&str> = left.ready().chain(left.waiting()).map(|step| &*step.summary).collect();
     if !remaining.is_empty() {
-        let more = remaining.len().saturating_sub(LISTED);
-        let more = if more > 0 { format!("; and {more} more") } else { String::new() };
-        let remaining = remaining[..remaining.len().min(LISTED)].join("; ") + &more;
         page.blank_line();
-        page.paragraph(0, 2, &[(Paint::Plain, "remaining:"), (Paint::Plain, &remaining)]);
+        page.paragraph(0, 2, &[(Paint::Plain, "remaining:"), (Paint::Plain, &short_list(&remaining))]);
+    }
+}
+
+/// A failure early in a first deployment blocks a hundred steps, which would push its cause off the screen.
+fn short_list(summaries: &[&str]) -> String {
+    match summaries.split_at_checked(LISTED) {
+        Some((listed, rest)) if !rest.is_empty() => format!("{}; and {} more", listed.join("; "), rest.len()),
+        _ => summaries.join("; "),
     }
 }
 
@@ -151,6 +156,12 @@ pub(crate) mod tests {
         cluster01 (simulated): 1 step failed; 2 steps done in 1m 15s
         hint: fix the cause, then run the same command again
         ");
+    }
+
+    #[test]
+    fn a_long_list_of_steps_ends_with_the_number_of_the_others() {
+        assert!(!short_list(&["a"; LISTED]).contains("more"));
+        assert_eq!(short_list(&["a"; LISTED + 90]), format!("{}and 90 more", "a; ".repeat(LISTED)));
     }
 
     #[test]

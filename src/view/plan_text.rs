@@ -244,7 +244,7 @@ fn write_blocked_steps(page: &mut WrappedText, plan: &Plan) {
         for change in &step.why {
             page.paragraph(4, 6, &difference(&format!("{}:", change.field), change));
         }
-        write_dependents(page, 4, plan, &step.id);
+        write_dependents(page, 4, &dependents(plan, &step.id).join("; "));
     }
 }
 
@@ -260,13 +260,17 @@ pub(super) fn write_blocked_step(page: &mut WrappedText, indent: usize, step: &P
     }
 }
 
-/// Writes the changes that cannot run because `blocked` is blocked or has failed.
-pub(super) fn write_dependents(page: &mut WrappedText, indent: usize, plan: &Plan, blocked: &StepId) {
+/// The changes that cannot run because `blocked` is blocked or has failed.
+pub(super) fn dependents<'a>(plan: &'a Plan, blocked: &StepId) -> Vec<&'a str> {
     let is_change = |step: &&PlannedStep| !matches!(step.work, Work::Wait(_));
     let dependents = plan.steps.iter().filter(|step| is_listed_under(step, blocked)).filter(is_change);
-    let dependents: Vec<&str> = dependents.map(|step| &*step.summary).collect();
-    if !dependents.is_empty() {
-        page.paragraph(indent, indent + 2, &[(Paint::Plain, "also blocks:"), (Paint::Dim, &dependents.join("; "))]);
+    dependents.map(|step| &*step.summary).collect()
+}
+
+/// Writes the list of the changes that a step blocks, if it has any.
+pub(super) fn write_dependents(page: &mut WrappedText, indent: usize, list: &str) {
+    if !list.is_empty() {
+        page.paragraph(indent, indent + 2, &[(Paint::Plain, "also blocks:"), (Paint::Dim, list)]);
     }
 }
 
