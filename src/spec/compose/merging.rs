@@ -24,8 +24,8 @@ pub(super) fn normalize(service: &mut YamlNode) {
         let Some(value) = tagged else { continue };
         match &mut value.value {
             YamlValue::Map(map) if key == "environment" => map.values_mut().for_each(|(_, it)| print_plain(it)),
-            YamlValue::List(items) if MAPS.contains(&key) && items.iter().all(|it| it.text().is_some()) => {
-                value.value = YamlValue::Map(items.iter().map(entry).collect());
+            YamlValue::List(items) if MAPS.contains(&key) && read(items).all(|it| it.text().is_some()) => {
+                value.value = YamlValue::Map(read(items).map(entry).collect());
             }
             YamlValue::Map(map) if key == "extra_hosts" && map.get(RESET).is_none() => {
                 value.value = YamlValue::List(map.entries().iter().flat_map(host_lines).collect());
@@ -34,6 +34,11 @@ pub(super) fn normalize(service: &mut YamlNode) {
             _ => {}
         }
     }
+}
+
+/// An item with a variable that has no value already has its error.
+fn read(items: &[YamlNode]) -> impl Iterator<Item = &YamlNode> {
+    items.iter().filter(|it| it.value != YamlValue::Refused)
 }
 
 fn print_plain(node: &mut YamlNode) {

@@ -137,6 +137,12 @@ fn one_run_locates_all_that_cannot_work() {
 }
 
 #[test]
+fn a_missing_variable_in_a_list_is_the_only_error() {
+    let text = "services:\n  web:\n    image: nginx\n    environment:\n      - A=${B:?set it}\n      - C=1\n";
+    assert_eq!(findings(&[("compose.yaml", text)]), ["compose.yaml:5: B has no value: set it"]);
+}
+
+#[test]
 fn settings_that_would_break_the_node_or_the_start_are_refused_first() {
     let text = format!(
         "{WEB}    networks: {{lan: {{ipv4_address: 192.168.8.12}}}}
