@@ -3,6 +3,7 @@
 //! These methods need the whole spec. They are here so that the file of a section does not depend on all others.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
 use super::sections::controls::ControlsSettings;
 use super::sections::services::StorageSections;
@@ -25,6 +26,12 @@ impl Spec {
         let chain = std::iter::successors(Some(name), |it| self.services.get(*it)?.with.as_ref());
         // A circle is an error of its own.
         chain.take(self.services.len() + 1).last().unwrap_or(name)
+    }
+
+    /// The addresses of all services that `service` follows through `with`.
+    pub(crate) fn addresses_of_leaders<'a>(&'a self, service: &'a Service) -> impl Iterator<Item = IpAddr> {
+        let chain = std::iter::successors(Some(service), |it| self.services.get(it.with.as_ref()?));
+        chain.take(self.services.len()).skip(1).flat_map(Service::addresses).map(|it| it.address)
     }
 
     /// Whether the service in `with` follows `service` too. Those behind the proxy did not choose to give way.

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use crate::desired::resources::ports::PortMapping;
 use crate::desired::rules::services::{ServiceResource, all_resources};
-use crate::desired::{Cidr, Resource, Service, Spec};
+use crate::desired::{Cidr, Resource, Spec};
 use crate::model::SpecPath;
 use crate::tools::node::programs::Socket;
 
@@ -37,9 +37,7 @@ impl PublishedPort {
 
     /// The value of Podman's `--publish`.
     pub(super) fn argument(&self) -> String {
-        let PortMapping { outside, inside, further, is_udp, .. } = self.mapping;
-        let last = |first: u16| if further > 0 { format!("-{}", first + further) } else { String::new() };
-        format!("{}{}:{inside}{}/{}", self.first(), last(outside), last(inside), if is_udp { "udp" } else { "tcp" })
+        PortMapping { address: Some(self.address), ..self.mapping }.to_string()
     }
 }
 
@@ -60,8 +58,7 @@ pub(crate) fn has_host_network(resource: &Resource) -> bool {
 
 /// The addresses that are always on the node of a resource: those of its service, and of the services that this follows.
 pub(crate) fn moving_addresses(spec: &Spec, entry: &ServiceResource<'_>) -> Vec<IpAddr> {
-    let leaders = std::iter::successors(Some(entry.service), |it| spec.services.get(it.with.as_ref()?));
-    leaders.take(spec.services.len()).flat_map(Service::addresses).map(|it| it.address).collect()
+    entry.service_addresses().chain(spec.addresses_of_leaders(entry.service)).collect()
 }
 
 /// The lines of `ports` of all containers of a resource.

@@ -8,7 +8,7 @@ use super::role::DatabaseNeighbour;
 use super::sockets;
 use super::web_servers::WebServer;
 use crate::desired::rules::services::{ServiceResource, all_resources};
-use crate::desired::{Resource, Service, Spec};
+use crate::desired::{Resource, Spec};
 use crate::features::containers::mappings;
 use crate::model::Findings;
 use crate::tools::node::programs::Socket;
@@ -111,15 +111,9 @@ fn check_address(spec: &Spec, PortUse { entry, claim }: &PortUse<'_>, findings: 
     let Some(address) = socket.single_address().filter(|it| !it.is_loopback() && *kind != ClaimKind::NameServer) else {
         return;
     };
-    let mut leaders = std::iter::successors(Some(entry.service), |it| spec.services.get(it.with.as_ref()?));
     if !matches!(entry.resource, Resource::Compose(_) | Resource::Mariadb(_) | Resource::Systemd(_))
         || entry.earlier_addresses().any(|it| it == address)
-        || leaders
-            .by_ref()
-            .take(spec.services.len())
-            .skip(1)
-            .flat_map(Service::addresses)
-            .any(|it| it.address == address)
+        || spec.addresses_of_leaders(entry.service).any(|it| it == address)
         || spec.eligible_nodes(entry.service).len() == 1
     {
         return;
