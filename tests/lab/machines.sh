@@ -8,7 +8,9 @@
 # The cloud kernel has no drivers for real hardware. The tiny initramfs only loads modules and mounts the root disk.
 readonly MACHINE_PACKAGES=(linux-image-cloud-amd64 tiny-initramfs udev nfs-common drbd-utils
   aardvark-dns ca-certificates caddy catatonit conntrack crun iptables netavark podman
-  e2fsprogs samba samba-vfs-modules)
+  e2fsprogs samba samba-vfs-modules smbclient cifs-utils nfs-kernel-server)
+# Debian starts these at boot. A test starts those that it needs.
+readonly MACHINE_STOPPED_UNITS=(caddy.service nfs-server.service nmbd.service smbd.service)
 readonly MACHINE_MEMORY_MIB=1024
 # The kernel's checks of its timers fail when QEMU waits for a processor. Its hardening only costs time here. With
 # random addresses, QEMU translates a program again each time it starts, which takes five times as long.
@@ -62,6 +64,7 @@ machine_setup() {
   node_remove_unused_units "$root" ! -name '*udev*' ! -name '*modules-load*' ! -name 'kmod-*' ! -name '*logind*' \
     ! -name 'apparmor*'
   node_units "$root"
+  SYSTEMCTL_SKIP_SYSV=1 systemctl --root="$root" --quiet disable "${MACHINE_STOPPED_UNITS[@]}"
   machine_addresses "$node" "$root"
   umount "$root"
 }

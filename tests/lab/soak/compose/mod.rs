@@ -3,6 +3,7 @@
 mod docker;
 mod folders;
 pub(super) mod machines;
+mod nas;
 mod removal;
 mod undo;
 
