@@ -138,9 +138,11 @@ async fn a_changed_or_unknown_host_key_is_not_trusted() {
     let sshd = Sshd::start();
     sshd.write_known_hosts("other");
     let outcome = run_command(&ssh(sshd.login()), tool("true", &[])).await;
-    assert!(matches!(&outcome, Err(Failure::Untrusted(hint)) if hint.contains("not the one")), "{outcome:?}");
+    let Err(Failure::Untrusted(hint)) = &outcome else { panic!("{outcome:?}") };
+    assert!(hint.contains(&format!("not the one in {}", sshd.dir.path().join("known %hosts").display())), "{hint}");
 
-    fs::write(sshd.dir.path().join("known %hosts"), "").unwrap();
+    // The first command removes the old key.
+    assert!(Process::new("sh").args(["-c", hint.split('`').nth(1).unwrap()]).output().unwrap().status.success());
     let outcome = run_command(&ssh(sshd.login()), tool("true", &[])).await;
     let Err(Failure::Untrusted(hint)) = &outcome else { panic!("{outcome:?}") };
     assert!(hint.contains("no key of"), "{hint}");
@@ -150,6 +152,33 @@ async fn a_changed_or_unknown_host_key_is_not_trusted() {
     let status = Process::new("sh").args(["-c", &command]).stderr(Stdio::null()).status().unwrap();
     assert!(status.code().is_some());
     assert!(run_command(&ssh(sshd.login()), tool("true", &[])).await.is_ok(), "{command}");
+}
+
+#[tokio::test]
+#[ignore = "needs root and OpenSSH"]
+async fn a_node_prints_the_command_with_which_a_new_machine_admits_it() {
+    let sshd = Sshd::start();
+    let (home, keys) = (sshd.dir.path(), tempfile::tempdir().unwrap());
+    let key = keys.path().join("key").display().to_string();
+    assert!(
+        Process::new("ssh-keygen")
+            .args(["-q", "-t", "ed25519", "-N", "", "-C", "", "-f", &key])
+            .status()
+            .unwrap()
+            .success()
+    );
+    let node = ssh(Login { identity_file: Some(key.clone().into()), ..sshd.login() });
+    let node = node.also_using(&key, " bricklayer-node:node02", "/dev/null").unwrap();
+    let outcome = run_command(&node, tool("true", &[])).await;
+    let Err(Failure::Unreachable(hint)) = &outcome else { panic!("{outcome:?}") };
+
+    let command = hint.split('`').nth(1).unwrap();
+    assert!(Process::new("sh").args(["-c", command]).env("HOME", home).status().unwrap().success());
+    let line = fs::read_to_string(home.join(".ssh/authorized_keys")).unwrap();
+    let public = fs::read_to_string(format!("{key}.pub")).unwrap();
+    assert_eq!(line, format!("restrict {} bricklayer-node:node02\n", public.trim()));
+    fs::write(home.join("user.pub"), line).unwrap();
+    assert!(run_command(&node, tool("true", &[])).await.is_ok());
 }
 
 #[tokio::test]

@@ -50,6 +50,7 @@ pub(super) fn transport(spec: &Spec, Site { node, user, port }: Site) -> io::Res
     let names = spec.nodes.keys().chain(&spec.absent.nodes);
     let addresses = names.map(|name| (name.clone(), peer_address(spec, name))).collect();
     let login = Login { sudo: user != "root", user: Some(user), port: Some(port), ..Login::default() };
-    let others = Ssh::new(login, addresses)?.also_using(&program::path("key"), &program::path("known_hosts"))?;
+    let [key, known_hosts] = ["key", "known_hosts"].map(program::path);
+    let others = Ssh::new(login, addresses)?.also_using(&key, &program::key_comment(&node), &known_hosts)?;
     Ok(FromNode { own: node, others })
 }

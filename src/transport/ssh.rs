@@ -28,7 +28,7 @@ use super::local::run_attached;
 use super::overload::repeat_late;
 use super::shell_process::{Reply, exchange};
 use super::{Transport, logged, quoted};
-use crate::model::{Command, Failure, Lease, NodeName, Outcome, single_quoted};
+use crate::model::{Command, Failure, Lease, NodeName, Outcome, shell_word, single_quoted};
 
 /// How long a node may take to accept a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -72,8 +72,17 @@ pub struct Login {
 pub struct Ssh {
     nodes: BTreeMap<NodeName, NodeConnection>,
     login: Login,
+    /// Set if this machine is a node.
+    node_key: Option<NodeKey>,
     // The directory of the connections' sockets. It must be dropped after the connections, so it comes after `nodes`.
     control: TempDir,
+}
+
+/// The key with which a node logs in to the others.
+struct NodeKey {
+    file: String,
+    /// The end of its line in `authorized_keys`.
+    comment: String,
 }
 
 struct NodeConnection {
@@ -97,20 +106,21 @@ impl Ssh {
         std::fs::write(control.path().join("config"), CONFIG)?;
         let node = |address| NodeConnection { address, session: Mutex::default(), slots: Semaphore::new(MAX_SESSIONS) };
         let nodes = addresses.into_iter().map(|(name, address)| (name, node(address))).collect();
-        Ok(Self { nodes, login, control })
+        Ok(Self { nodes, login, node_key: None, control })
     }
 
     /// Adds a key and a file with host keys to those of the user. A new machine can then still be reached with these.
+    /// The line of that key in `authorized_keys` ends with `comment`.
     ///
     /// # Errors
     /// If the settings cannot be written.
-    pub fn also_using(self, key: &str, known_hosts: &str) -> io::Result<Self> {
+    pub fn also_using(self, key: &str, comment: &str, known_hosts: &str) -> io::Result<Self> {
         // The first such line ends the use of the default keys.
         let keys =
             [key, "~/.ssh/id_ed25519", "~/.ssh/id_ecdsa", "~/.ssh/id_rsa"].map(|it| format!("IdentityFile {it}\n"));
         let hosts = format!("GlobalKnownHostsFile {known_hosts} /etc/ssh/ssh_known_hosts\n");
         std::fs::write(self.control.path().join("config"), [&keys.concat(), &hosts, CONFIG].concat())?;
-        Ok(self)
+        Ok(Self { node_key: Some(NodeKey { file: key.to_owned(), comment: comment.to_owned() }), ..self })
     }
 
     async fn run_batch(&self, name: &NodeName, batch: &Batch<'_>) -> Vec<TimedOutcome> {
@@ -161,11 +171,70 @@ impl Ssh {
         match tokio::time::timeout(LOGIN_TIMEOUT, builder.connect(address)).await {
             Ok(Ok(session)) => Ok(session),
             Ok(Err(openssh::Error::Connect(error) | openssh::Error::Master(error))) => {
-                Err(connect_failure(address, &self.login, &error.to_string()))
+                Err(self.connect_failure(address, &error.to_string()).await)
             }
             Ok(Err(error)) => Err(Failure::Unreachable(error.to_string())),
             Err(_) => Err(Failure::Unreachable(format!("the login took more than {} s", LOGIN_TIMEOUT.as_secs()))),
         }
+    }
+
+    /// Finds the reason for a failed connection in the error output of ssh.
+    async fn connect_failure(&self, address: &str, stderr: &str) -> Failure {
+        let last_line = stderr.lines().rev().map(str::trim).find(|line| !line.is_empty());
+        let last_line = last_line.unwrap_or("ssh printed no error message");
+        let reason = last_line.strip_prefix("ssh: ").unwrap_or(last_line);
+        let accept = format!(
+            "`{}`, and accept the key if `ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub` on its console shows the same \
+             fingerprint",
+            self.manual_login(address)
+        );
+        if stderr.contains("REMOTE HOST IDENTIFICATION HAS CHANGED") {
+            let (host, file) = changed_entry(stderr).unwrap_or((address, "known_hosts"));
+            let [host, path] = [host, file].map(|it| shell_word(Path::new(it)));
+            Failure::Untrusted(format!(
+                "the key of {address} is not the one in {file}, so another machine may be using this address. If the node \
+                 was reinstalled, run `ssh-keygen -R {host} -f {path}` and {accept}{}",
+                self.admission(address).await
+            ))
+        } else if stderr.contains("Host key verification failed") {
+            let admission = self.admission(address).await;
+            Failure::Untrusted(format!("no key of {address} is in known_hosts; run {accept}{admission}"))
+        } else if reason.contains("Permission denied (") && self.node_key.is_some() {
+            Failure::Unreachable(format!("{}{}", reason.trim_end_matches('.'), self.admission(address).await))
+        } else {
+            Failure::Unreachable(reason.to_owned())
+        }
+    }
+
+    /// A further sentence on how a new machine admits this node. Empty on another computer.
+    ///
+    /// Root needs no key of its own for that. The line is the one that bricklayer writes, so a rotation replaces it.
+    async fn admission(&self, address: &str) -> String {
+        let Some(NodeKey { file, comment }) = &self.node_key else { return String::new() };
+        #[allow(clippy::disallowed_methods)] // only this module may run programs
+        let output = Process::new("ssh-keygen").args(["-y", "-P", "", "-f", file]).kill_on_drop(true).output().await;
+        let Some(key) = output.ok().filter(|it| it.status.success()) else { return String::new() };
+        let line = single_quoted(&format!("restrict {}{comment}", String::from_utf8_lossy(&key.stdout).trim()));
+        format!(
+            ". A new machine also has to admit this node: as {} on {address}, run \
+             `mkdir -p -m 700 ~/.ssh && echo {line} >>~/.ssh/authorized_keys`",
+            self.login.user.as_deref().unwrap_or("root")
+        )
+    }
+
+    /// The command with which a user logs in and accepts the key of a node. Unlike ssh-keyscan, it follows the user's ssh
+    /// configuration, with its aliases, ports and jump hosts.
+    fn manual_login(&self, address: &str) -> String {
+        let login = &self.login;
+        let known_hosts = login.known_hosts.as_ref().and_then(|file| as_option_value(file).ok()?.into_string().ok());
+        let known_hosts = known_hosts.and_then(|file| quoted(&format!("UserKnownHostsFile={file}")));
+        let options = [
+            known_hosts.map(|option| format!("-o {option} ")),
+            self.node_key.as_ref().map(|key| format!("-i {} ", shell_word(Path::new(&key.file)))),
+            login.port.map(|port| format!("-p {port} ")),
+            login.user.as_ref().map(|user| format!("-l {user} ")),
+        ];
+        format!("ssh -o StrictHostKeyChecking=ask {}{address} true", options.into_iter().flatten().collect::<String>())
     }
 
     fn builder(&self) -> Result<SessionBuilder, Failure> {
@@ -292,38 +361,12 @@ fn missing_outcome(command: &Command, batch: &Batch<'_>, reply: &Reply) -> Failu
     }
 }
 
-/// Finds the reason for a failed connection in the error output of ssh.
-fn connect_failure(address: &str, login: &Login, stderr: &str) -> Failure {
-    let last_line = stderr.lines().rev().map(str::trim).find(|line| !line.is_empty());
-    let last_line = last_line.unwrap_or("ssh printed no error message");
-    if stderr.contains("REMOTE HOST IDENTIFICATION HAS CHANGED") {
-        Failure::Untrusted(format!(
-            "the key of {address} is not the one in known_hosts. If the node was reinstalled, run \
-             `ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub` on its console, compare the fingerprint and replace \
-             the line in known_hosts. Otherwise, another machine may be using this address"
-        ))
-    } else if stderr.contains("Host key verification failed") {
-        Failure::Untrusted(format!(
-            "no key of {address} is in known_hosts; run `{}`, compare the fingerprint that it shows with the output of \
-             `ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub` on the node, and accept it",
-            manual_login(address, login)
-        ))
-    } else {
-        Failure::Unreachable(last_line.strip_prefix("ssh: ").unwrap_or(last_line).to_owned())
-    }
-}
-
-/// The command with which a user logs in and accepts the key of a node. Unlike ssh-keyscan, it follows the user's ssh
-/// configuration, with its aliases, ports and jump hosts.
-fn manual_login(address: &str, login: &Login) -> String {
-    let known_hosts = login.known_hosts.as_ref().and_then(|file| as_option_value(file).ok()?.into_string().ok());
-    let known_hosts = known_hosts.and_then(|file| quoted(&format!("UserKnownHostsFile={file}")));
-    let options = [
-        known_hosts.map(|option| format!("-o {option} ")),
-        login.port.map(|port| format!("-p {port} ")),
-        login.user.as_ref().map(|user| format!("-l {user} ")),
-    ];
-    format!("ssh -o StrictHostKeyChecking=ask {}{address} true", options.into_iter().flatten().collect::<String>())
+/// The host and the file of the entry in `known_hosts` that ssh has reported as changed.
+fn changed_entry(stderr: &str) -> Option<(&str, &str)> {
+    let after = |start: &str| stderr.lines().filter_map(move |line| line.trim().strip_prefix(start)).next_back();
+    let (host, _) = after("Host key for ")?.split_once(" has changed")?;
+    let (file, _) = after("Offending ")?.split_once(" key in ")?.1.rsplit_once(':')?;
+    Some((host, file))
 }
 
 /// Quotes a path for the value of an ssh option, in which spaces separate values and `%` starts a token.

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::program::{self, peer_address};
+use super::program::{self, key_comment, peer_address};
 use super::state::{ClusterControls, NodeControls, Site};
 use super::versions::stored;
 use crate::desired::{TransportSpec, subjects};
@@ -86,21 +86,17 @@ impl ClusterControls<'_> {
     /// What `node` needs to know about `peer`. While that does not answer, it keeps what it has.
     fn rows_about(&self, peer: &NodeName, node: &NodeControls) -> Vec<String> {
         let Some(seen) = self.nodes.get(peer) else {
-            return node.peer_rows.iter().filter(|row| row.ends_with(&comment(peer))).cloned().collect();
+            return node.peer_rows.iter().filter(|row| row.ends_with(&key_comment(peer))).cloned().collect();
         };
         let host = match (peer_address(self.cx.spec, peer), self.site(peer).port) {
             (address, 22) => address,
             (address, port) => format!("[{address}]:{port}"),
         };
-        let host_keys = seen.host_keys.iter().map(|key| format!("knows\t{host} {key}{}", comment(peer)));
+        let host_keys = seen.host_keys.iter().map(|key| format!("knows\t{host} {key}{}", key_comment(peer)));
         seen.key.iter().chain(&seen.next_key).map(|key| trusts(peer, key)).chain(host_keys).collect()
     }
 }
 
-fn comment(node: &NodeName) -> String {
-    format!(" bricklayer-node:{node}")
-}
-
 fn trusts(node: &NodeName, key: &str) -> String {
-    format!("trusts\trestrict {key}{}", comment(node))
+    format!("trusts\trestrict {key}{}", key_comment(node))
 }

@@ -115,6 +115,17 @@ impl NodeSettings {
     }
 }
 
+/// The URL of the status page of `node`. `None` without `controls`.
+pub(crate) fn page_url(spec: &Spec, node: &NodeName) -> Option<String> {
+    let (port, host) = (NodeSettings::of(spec.controls_settings()?).port, spec.nodes.get(node)?.management(node));
+    Some(if host.contains(':') { format!("https://[{host}]:{port}/") } else { format!("https://{host}:{port}/") })
+}
+
+/// The end of the lines about `node` in the `authorized_keys` and `known_hosts` of the others.
+pub(crate) fn key_comment(node: &NodeName) -> String {
+    format!(" bricklayer-node:{node}")
+}
+
 pub(crate) fn path(name: &str) -> String {
     format!("{CONTROLS_FOLDER}/{name}")
 }

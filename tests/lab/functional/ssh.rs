@@ -19,7 +19,7 @@ fn no_command_runs_on_a_node_with_an_unexpected_host_key() {
     let body = format!("nodes: {{node01: {{}}, node02: {{}}}}\n{PAIR}");
 
     let spec = lab.spec_with_known_hosts("swapped", &body);
-    let changed = "the key of node02 is not the one in known_hosts";
+    let changed = "the key of node02 is not the one in";
     lab.bricklayer(&["plan", &spec]).exits(3).prints(changed);
     lab.apply(&spec).exits(3).prints(changed);
     let spec = lab.spec_with_known_hosts("empty", &body);

@@ -13,7 +13,7 @@ use crate::cli::change::ChangeArgs;
 use crate::cli::cluster::session::for_each_cluster;
 use crate::cli::cluster::specs::{self, read_with_secrets, refuse_several};
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt, OutputFormat, saved_plan};
-use crate::features::controls::program::{self, NodeSettings};
+use crate::features::controls::program;
 use crate::model::{Allow, Approval, Next, Plan, Report, Risk, Subject, SubjectKind, Verb, Verdict, Work, shell_word};
 use crate::run::cluster::{ApplyRun, Cluster};
 use crate::run::deadline::TimeLimit;
@@ -199,15 +199,11 @@ fn page_hint(cluster: &dyn Cluster, report: &Report) -> Option<String> {
     let is_new = |node| {
         report.done.iter().any(|it| it.id == Subject::on(SubjectKind::Controls, "key", node).step_id(Verb::Create))
     };
-    let (name, node) = cluster.spec().nodes.iter().find(|(name, _)| is_new(name) && cluster.label().is_none())?;
-    let (settings, host) = (cluster.spec().controls_settings()?, node.management(name));
-    let host = if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
+    let node = cluster.spec().nodes.keys().find(|name| is_new(name) && cluster.label().is_none())?;
+    let (settings, url) = (cluster.spec().controls_settings()?, program::page_url(cluster.spec(), node)?);
     let password =
         settings.password.as_ref().map_or(format!("{} there", program::path("password")), |it| format!("the {it}"));
-    let port = NodeSettings::of(settings).port;
-    Some(format!(
-        "each node serves a status page, such as https://{host}:{port}/; log in with any name, and the password in {password}"
-    ))
+    Some(format!("each node serves a status page, such as {url}; log in with any name, and the password in {password}"))
 }
 
 /// Whether the run has set up every node of a simulated cluster.
