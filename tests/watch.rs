@@ -227,6 +227,10 @@ fn metrics_and_pages_beyond_loopback_need_a_certificate_and_a_token() {
     let status = |headers: &str| get(&address, "/metrics", headers).split(' ').nth(1).unwrap().to_owned();
     assert_eq!(status(""), "401");
     assert_eq!(status("Authorization: Bearer other\r\n"), "401");
+    assert!(get(&address, "/", "").contains("enter any user name.\nAs the password, enter the token in the file of"));
+    wait_for("location: ../quickstart\r\n", || {
+        get(&address, "/clusters/quickstart/", "Authorization: Bearer s3cret\r\n")
+    });
     for page in ["/", "/?events", "/clusters/quickstart", "/clusters/quickstart?events", "/clusters/other"] {
         assert!(get(&address, page, "").starts_with("HTTP/1.1 401"), "{page}");
     }

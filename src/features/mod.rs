@@ -29,6 +29,7 @@ pub(crate) mod notify;
 mod ocf_parameters;
 mod old_programs;
 mod other_databases;
+mod overview;
 mod package_scratch;
 mod pool_upgrade;
 pub mod postgresql;
@@ -325,7 +326,17 @@ impl Roles for ReportRoles {
         ],
         reminders: &[&postgresql::Servers, &OtherDatabases, &VolumeAccess],
         notices: &[&Supervisor, &Migrations, &HealthChecks, &Proxies, &OldPrograms, &Dependencies, &RemovedServices],
-        parts: &[&Encryption, &Backups, &Verifications, &PoolUpgrade, &Images, &Snapshots, &Notifications, &Controls],
+        parts: &[
+            &Encryption,
+            &Backups,
+            &Verifications,
+            &PoolUpgrade,
+            &Images,
+            &Snapshots,
+            &Notifications,
+            &Controls,
+            &overview::Overviews,
+        ],
         removal: removal::add_status,
         other_manager: &rgmanager::RgmanagerStatus,
         chapters: &[&VolumeAccess, &Encryption, &Watchdogs, &Backups, &Images, &Dependencies],

@@ -67,6 +67,7 @@ pub use reports::file_history::{FileCopy, FileHistory, FileVersion, PutBackReque
 pub use reports::history::{Absence, AbsenceCause, FenceAttempt, Heal, History, Interruption, Reason};
 pub use reports::import::{ImportReport, ImportResult, ImportedElement, Suggestion};
 pub use reports::outcome::ChangeOutcome;
+pub use reports::overview::{Endpoint, Overview, ServiceOutline, StorageOutline};
 pub use reports::phases::{MemberPhase, ServicePhase, VolumePhase};
 pub use reports::resync::{ResyncPhase, ResyncStatus};
 pub use reports::run::{Done, Failed, Report, RunEvent, Verdict};

@@ -429,6 +429,7 @@ pub(crate) mod tests {
                 split_brain: None,
             }],
             bricks: vec![brick("node01", Some(true)), brick("node02", None)],
+            overview: crate::model::Overview::default(),
             mounts: vec![mount("node01", Some(true)), mount("node02", None)],
             manager: None,
             certificates: vec![CertificateStatus {

@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use tokio::sync::{Semaphore, watch};
 
+use super::history_trigger::HistoryTrigger;
+use super::last_known_file::LastKnownFile;
 use super::log_dedup::ChangeLog;
 use super::log_event::LogEvent;
 use super::memory::Tick;
-use super::recovery_detector::RecoveryDetector;
 use super::service_pauses::PastPauses;
 use super::tick_pauses::{Pace, TickResult};
 use super::{WatchSettings, stopped};
@@ -36,7 +37,8 @@ pub struct WatchedCluster {
     log: ChangeLog,
     pace: Pace,
     pauses: PastPauses,
-    recoveries: RecoveryDetector,
+    history: HistoryTrigger,
+    last_known: Option<LastKnownFile>,
 }
 
 impl WatchedCluster {
@@ -50,7 +52,8 @@ impl WatchedCluster {
             log: ChangeLog::default(),
             pace,
             pauses: PastPauses::default(),
-            recoveries: RecoveryDetector::default(),
+            history: HistoryTrigger::default(),
+            last_known: None,
         }
     }
 
@@ -78,7 +81,6 @@ impl WatchedCluster {
             return self.fail(why);
         }
         let Some(cluster) = &mut self.cluster else { return Tick::without_observation(TickResult::NoSpec) };
-        let mut interrupted = stop.subscribe();
         let mut tick = if settings.dry_run {
             dry_run(cluster.as_mut(), &mut self.log, settings, stop.subscribe()).await
         } else {
@@ -87,14 +89,34 @@ impl WatchedCluster {
                 Err(why) => return self.fail(why),
             }
         };
-        let observed = tick.observed.as_ref().filter(|_| settings.reads_history && !*stop.borrow());
-        if observed.is_some_and(|observed| self.recoveries.has_recovered(&observed.status)) {
-            tokio::select! {
-                history = cluster.history() => tick.history = Some(history),
-                () = stopped(&mut interrupted) => {}
-            }
+        if settings.has_page {
+            self.add_page_data(&mut tick, settings, stop.subscribe()).await;
         }
         tick
+    }
+
+    /// Adds the last known values and the past outages, which only the status page needs.
+    async fn add_page_data(&mut self, tick: &mut Tick, settings: &WatchSettings, mut stop: watch::Receiver<bool>) {
+        let (Some(cluster), Some(ClusterSample { status, .. })) = (&mut self.cluster, &tick.observed) else { return };
+        // The spec file can define another cluster than before.
+        if self.last_known.take_if(|file| file.folder != cluster.state_folder()).is_some() {
+            self.history = HistoryTrigger::default();
+        }
+        let file = self.last_known.get_or_insert_with(|| LastKnownFile::open(cluster.state_folder()));
+        if let Some(write) = file.add(status, (settings.now)()) {
+            tokio::task::spawn_blocking(write);
+        }
+        tick.last_known = Some(file.values.clone());
+        if self.history.is_due(status) && !*stop.borrow() {
+            tokio::select! {
+                history = cluster.history() => {
+                    self.history.note_read();
+                    // If no node has answered, the earlier outages stay.
+                    tick.history = Some(history).filter(|it| it.asked_at.is_some());
+                }
+                () = stopped(&mut stop) => {}
+            }
+        }
     }
 
     /// Switches the cluster's reconciliation to a changed spec, if any. If that fails, the next pass tries again.
@@ -120,10 +142,10 @@ impl WatchedCluster {
 
     fn fail(&mut self, why: String) -> Tick {
         let heading = self.cluster.as_deref().map_or_else(|| self.file.display().to_string(), heading);
-        if let Some(event) = self.log.tick_failed(why) {
+        if let Some(event) = self.log.tick_failed(why.clone()) {
             event.log(&heading);
         }
-        Tick::without_observation(TickResult::Failed)
+        Tick { failure: Some(why), ..Tick::without_observation(TickResult::Failed) }
     }
 
     /// Closes the connections to the nodes.
@@ -148,7 +170,7 @@ async fn dry_run(
     };
     write(&log.planned(&plan), &name);
     let observed = Some(ClusterSample::new(cluster.take_status(), &plan));
-    Tick { result: TickResult::of_dry_run(&plan), observed, changes: Changes::default(), history: None }
+    Tick { observed, ..Tick::without_observation(TickResult::of_dry_run(&plan)) }
 }
 
 /// Runs a reconcile pass of `watch` that changes the cluster to match its spec.
@@ -194,11 +216,11 @@ async fn apply(
     };
     let report = cluster.apply(run).await?;
     if *stop.borrow() && !is_postponed {
-        return Ok(Tick { result: TickResult::Interrupted, observed: None, changes, history: None });
+        return Ok(Tick { changes, ..Tick::without_observation(TickResult::Interrupted) });
     }
     let observed = Some(ClusterSample::new(cluster.take_status(), &report.left));
     let result = if is_postponed { POSTPONED } else { TickResult::of(&report) };
-    Ok(Tick { result, observed, changes, history: None })
+    Ok(Tick { observed, changes, ..Tick::without_observation(result) })
 }
 
 /// The name of a cluster in log messages: `cluster01 (simulated)`.

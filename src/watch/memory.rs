@@ -6,7 +6,7 @@ use super::state_changes::{HookInput, KnownState};
 use super::tick_pauses::TickResult;
 use crate::model::History;
 use crate::view::metrics::{Changes, ClusterSample, Reconciles};
-use crate::view::status_page::HealCounts;
+use crate::view::status_page::{HealCounts, LastKnown};
 
 /// The outcome of one tick, a reconcile pass of `watch` over one cluster.
 pub struct Tick {
@@ -14,14 +14,18 @@ pub struct Tick {
     /// The cluster's state after a reconcile pass of `watch`. `None` if the pass failed to start or was interrupted.
     pub observed: Option<ClusterSample>,
     pub changes: Changes,
-    /// The past outages, if the cluster has just recovered from one.
+    /// The past outages, if they have just been read.
     pub history: Option<History>,
+    /// `None` without a status page.
+    pub last_known: Option<LastKnown>,
+    /// Why the pass failed to start.
+    pub failure: Option<String>,
 }
 
 impl Tick {
     #[must_use]
     pub fn without_observation(result: TickResult) -> Self {
-        Self { result, observed: None, changes: Changes::default(), history: None }
+        Self { result, observed: None, changes: Changes::default(), history: None, last_known: None, failure: None }
     }
 }
 
@@ -32,6 +36,9 @@ pub struct Record {
     pub reconciles: Reconciles,
     pub heal_counts: HealCounts,
     pub history: Option<History>,
+    pub last_known: LastKnown,
+    /// Why the last reconcile pass failed to start.
+    pub failure: Option<String>,
     pub is_simulated: bool,
     known: KnownState,
 }
@@ -44,9 +51,13 @@ impl Record {
 
     /// Records a reconcile pass that ended at `now`.
     pub fn add(&mut self, tick: Tick, now: Timestamp) -> HookInput {
-        let Tick { result, observed, changes, history } = tick;
+        let Tick { result, observed, changes, history, last_known, failure } = tick;
+        if let Some(last_known) = last_known {
+            self.last_known = last_known;
+        }
         self.history = history.or(self.history.take());
         if let Some(observed) = &observed {
+            self.failure = None;
             self.heal_counts.add(&observed.status.volumes, now);
         }
         self.reconciles.changes.succeeded += changes.succeeded;
@@ -54,7 +65,7 @@ impl Record {
         let changes = observed.as_ref().map(|seen| self.known.update(&seen.status, now)).unwrap_or_default();
         if result == TickResult::Failed && observed.is_none() {
             // The last known state may be wrong by now, and nothing was reconciled.
-            self.observed = None;
+            (self.observed, self.failure) = (None, failure);
             self.reconciles.failed += 1;
             return changes;
         }

@@ -15,10 +15,11 @@
 //! - Each change of state is logged once.
 
 mod cluster_tick;
+mod history_trigger;
+mod last_known_file;
 mod log_dedup;
 mod log_event;
 mod node_role;
-mod recovery_detector;
 mod scheduler;
 mod server;
 pub(crate) mod service_pauses;
@@ -41,7 +42,7 @@ use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep_until};
 
 pub use node_role::NodeRole;
-pub use server::Requests;
+pub use server::{Requests, Token};
 pub use tls::tls_acceptor;
 pub use triggers::{SystemTriggers, Trigger, Triggers};
 
@@ -50,7 +51,7 @@ use crate::model::Allow;
 use crate::spec::LoadError;
 use crate::view::count;
 use crate::view::metrics::{self, ClusterMetrics, Metrics};
-use crate::view::status_page::{self, ClusterView};
+use crate::view::status_page::{self, ClusterView, ShellPlace};
 use cluster_tick::{Opener, WatchedCluster};
 use hook::Notifier;
 use memory::{Record, Tick};
@@ -78,8 +79,9 @@ pub struct WatchSettings {
     pub seed: u64,
     /// Returns the current time.
     pub now: fn() -> Timestamp,
-    /// Whether to read the history of a cluster after each recovery, for the status page.
-    pub reads_history: bool,
+    /// Whether there is a status page, which needs the past outages and the last known values.
+    pub has_page: bool,
+    pub shell: ShellPlace,
     /// The shell command to run when the state of a cluster changes.
     pub on_change: Option<String>,
     /// The same for the start and the end of an incident.
@@ -334,7 +336,7 @@ impl Watch<'_> {
             Page::Fleet => {
                 let invalid: Vec<&Path> =
                     self.specs.validity().filter_map(|(path, is_valid)| (!is_valid).then_some(path)).collect();
-                Content::Status(status_page::fleet(self.views().collect(), &invalid, now))
+                Content::Status(status_page::fleet(self.views().collect(), &invalid, &self.settings.shell, now))
             }
             Page::Cluster(name) => match self.views().find(|cluster| *cluster.name == name) {
                 Some(cluster) => Content::Status(status_page::cluster(&cluster, now)),
@@ -347,14 +349,19 @@ impl Watch<'_> {
 
     /// The data for the status page and the metrics, for each cluster that has had a valid spec.
     fn views(&self) -> impl Iterator<Item = ClusterView<'_>> {
-        self.specs.validity().filter_map(|(path, is_valid)| {
+        let (now, limit) = ((self.settings.now)(), tick_pauses::overdue_after(self.settings.interval));
+        self.specs.validity().filter_map(move |(path, is_valid)| {
             let record = &self.files.get(path)?.record;
             Some(ClusterView {
                 name: self.specs.cluster(path)?,
                 is_simulated: record.is_simulated,
                 served_by: self.settings.on_node.as_ref().map(|role| &role.node),
+                shell: &self.settings.shell,
                 invalid_spec: (!is_valid).then_some(path),
                 observed: record.observed.as_ref(),
+                failure: record.failure.as_deref(),
+                is_overdue: record.reconciles.last_end.is_some_and(|at| now.duration_since(at).unsigned_abs() > limit),
+                last_known: &record.last_known,
                 reconciles: &record.reconciles,
                 heal_counts: &record.heal_counts,
                 history: record.history.as_ref(),

@@ -26,7 +26,7 @@ use axum::http::header::{
 use axum::http::uri::Authority;
 use axum::http::{Method, StatusCode, Uri};
 use axum::middleware::{self, Next};
-use axum::response::{IntoResponse, Response};
+use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::any;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
@@ -63,7 +63,7 @@ const EVENT_PAUSE: Duration = Duration::from_secs(1);
 const HTML: &str = "text/html; charset=utf-8";
 const EVENTS: &str = "text/event-stream";
 /// The `Content-Security-Policy` header. It forbids inline scripts, and everything from other hosts.
-const POLICY: &str = "default-src 'self'; base-uri 'none'; form-action 'none'";
+const POLICY: &str = "default-src 'self'; img-src 'self' data:; base-uri 'none'; form-action 'none'";
 
 /// An HTTP endpoint whose content the main loop of `watch` creates.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -115,14 +115,14 @@ impl Requests {
     /// If the address cannot be used.
     pub async fn listen(
         address: SocketAddr,
-        token: Option<&str>,
+        token: Option<Token>,
         tls: Option<TlsAcceptor>,
     ) -> io::Result<(Self, SocketAddr)> {
         let listener = TcpListener::bind(address).await?;
         let address = listener.local_addr()?;
         let (sender, requests) = mpsc::channel(MAX_CONNECTIONS);
         let pages = Pages { requests: sender.clone(), streams: Arc::new(Semaphore::new(MAX_STREAMS)) };
-        tokio::spawn(accept(listener, tls, routes(pages, token.map(Token::new)), sender));
+        tokio::spawn(accept(listener, tls, routes(pages, token), sender));
         Ok((Self(requests), address))
     }
 
@@ -190,6 +190,7 @@ fn routes(pages: Pages, token: Option<Token>) -> Router {
     assets
         .route("/", any(async |State(pages): State<Pages>, uri: Uri| pages.status(Page::Fleet, &uri).await))
         .route("/clusters/{name}", any(cluster_page))
+        .route("/clusters/{name}/", any(without_slash))
         .route("/metrics", page(Page::Metrics))
         .fallback(async || not_found())
         .layer(middleware::from_fn_with_state(token, require_token))
@@ -210,7 +211,7 @@ async fn refuse_changes(request: Request, next: Next) -> Response {
 async fn require_token(State(token): State<Option<Token>>, request: Request, next: Next) -> Response {
     match token {
         Some(token) if !token.is_in(request.headers()) => {
-            let refusal = text(StatusCode::UNAUTHORIZED, "the token is missing or wrong\n");
+            let refusal = text(StatusCode::UNAUTHORIZED, token.refusal);
             ([(WWW_AUTHENTICATE, "Basic realm=\"bricklayer\"")], refusal).into_response()
         }
         None if names_other_host(request.headers()) => {
@@ -230,10 +231,22 @@ fn names_other_host(headers: &HeaderMap) -> bool {
 }
 
 async fn cluster_page(State(pages): State<Pages>, uri: Uri) -> Response {
-    match uri.path().strip_prefix("/clusters/").and_then(|name| ClusterName::new(name).ok()) {
+    match cluster_name(uri.path()) {
         Some(name) => pages.status(Page::Cluster(name), &uri).await,
         None => not_found(),
     }
+}
+
+/// The links of a page are relative, so it cannot be served at both paths.
+async fn without_slash(uri: Uri) -> Response {
+    match cluster_name(uri.path().trim_end_matches('/')) {
+        Some(name) => Redirect::temporary(&format!("../{name}")).into_response(),
+        None => not_found(),
+    }
+}
+
+fn cluster_name(path: &str) -> Option<ClusterName> {
+    ClusterName::new(path.strip_prefix("/clusters/")?).ok()
 }
 
 /// Gets the content of pages from the main loop.
@@ -319,13 +332,22 @@ fn response(status: StatusCode, content_type: &'static str, body: impl Into<Body
     (status, headers, body.into()).into_response()
 }
 
-/// The hash of the token that clients have to send.
+/// The token that clients have to send.
 #[derive(Clone)]
-struct Token([u8; 32]);
+pub struct Token {
+    hash: [u8; 32],
+    refusal: String,
+}
 
 impl Token {
-    fn new(token: &str) -> Self {
-        Self(Sha256::digest(token).into())
+    /// `description` says to anybody without the token where to find it.
+    #[must_use]
+    pub fn new(token: &str, description: &str) -> Self {
+        let refusal = format!(
+            "The password is missing or wrong. Reload this page, and enter any user name.\nAs the password, enter \
+             {description}.\n"
+        );
+        Self { hash: Sha256::digest(token).into(), refusal }
     }
 
     /// Whether the headers contain the token, as a bearer token or as a password with any user name.
@@ -340,8 +362,8 @@ impl Token {
 
     /// Whether `token` is the expected one. Compares hashes in constant time, to prevent timing attacks.
     fn is(&self, token: &str) -> bool {
-        let Self(other) = Self::new(token);
-        let difference = self.0.iter().zip(other).fold(0, |difference, (a, b)| black_box(difference | (a ^ b)));
+        let other: [u8; 32] = Sha256::digest(token).into();
+        let difference = self.hash.iter().zip(other).fold(0, |difference, (a, b)| black_box(difference | (a ^ b)));
         difference == 0
     }
 }
@@ -360,7 +382,7 @@ mod tests {
     fn a_token_is_accepted_as_a_bearer_token_and_as_a_password() {
         let is_accepted = |authorization: &str| {
             let headers = HeaderMap::from_iter([(AUTHORIZATION, authorization.parse().unwrap())]);
-            Token::new("s3cret:x").is_in(&headers)
+            Token::new("s3cret:x", "").is_in(&headers)
         };
         let basic = |credentials: &str| format!("Basic {}", BASE64.encode(credentials));
         assert!(is_accepted("Bearer s3cret:x") && is_accepted("bearer s3cret:x"));
@@ -368,6 +390,6 @@ mod tests {
         for wrong in ["Bearer s3cret", "Bearer ", "s3cret:x", "Digest s3cret:x", "Basic s3cret:x", &basic("s3cret:x")] {
             assert!(!is_accepted(wrong), "{wrong}");
         }
-        assert!(!Token::new("s3cret").is_in(&HeaderMap::new()));
+        assert!(!Token::new("s3cret", "").is_in(&HeaderMap::new()));
     }
 }

@@ -10,6 +10,11 @@ const FIRST_PAUSE: Duration = Duration::from_secs(1);
 /// The longest pause after repeated failures.
 const LONGEST_PAUSE: Duration = Duration::from_secs(300);
 
+/// After this time without a finished tick, the last one no longer counts as the current state. It exceeds each pause.
+pub fn overdue_after(interval: Duration) -> Duration {
+    interval.saturating_mul(YIELD + 1).saturating_add(LONGEST_PAUSE)
+}
+
 /// On a node, a pause lasts this many times as long as the tick before it, up to as many intervals.
 const YIELD: u32 = 3;
 

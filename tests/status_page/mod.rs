@@ -2,6 +2,7 @@
 //! path in `CHROME`. Leaves screenshots in `target/tmp/screenshots`.
 
 pub mod browser;
+mod office;
 
 use std::fs::{self, File, Permissions};
 use std::os::unix::fs::PermissionsExt;
@@ -26,9 +27,14 @@ struct Fleet(TempDir);
 
 impl Fleet {
     fn new() -> Self {
+        let spec = |name| include_str!("../specs/quickstart.yaml").replace("quickstart", name);
+        Self::of(&[("shop", &spec("shop")), (LONG_NAME, &spec(LONG_NAME))])
+    }
+
+    /// Deploys specs, each with the name of its file.
+    fn of(specs: &[(&str, &str)]) -> Self {
         let fleet = Self(tempfile::tempdir().unwrap());
-        for name in ["shop", LONG_NAME] {
-            let spec = include_str!("../specs/quickstart.yaml").replace("quickstart", name);
+        for (name, spec) in specs {
             fs::write(fleet.file(&format!("{name}.yaml")), spec).unwrap();
         }
         fs::write(fleet.file("token"), TOKEN).unwrap();
@@ -68,6 +74,35 @@ pub fn wait_for(page: &mut Browser, selector: &str, text: &str) {
         assert!(Instant::now() < deadline, "{selector} never contained {text:?}:\n{shown}");
         sleep(Duration::from_millis(100));
     }
+}
+
+/// The visible text of the first element that matches `selector`.
+pub fn text_of(page: &mut Browser, selector: &str) -> String {
+    page.evaluate(&format!("document.querySelector('{selector}').innerText"))
+}
+
+/// Checks that the title has the `word` for the state, that the icon is its mark, and that no term of the cluster's
+/// programs is visible above the details.
+pub fn check_first_screen(page: &mut Browser, word: &str) {
+    wait_for(page, "title", &format!("{word} · "));
+    let icon = page.evaluate("atob(document.querySelector('link[rel=icon]').href.split(',')[1])");
+    assert_eq!(icon, page.evaluate("document.querySelector('.effect .mark').outerHTML"));
+    let text = text_of(page, "main");
+    let above = text.split("Details for administrators").next().unwrap().to_lowercase();
+    for term in ["quor", "fenc", "heal ", "brick ", "replica", "pacemaker", "corosync", "gluster", "lockstep", " dc"] {
+        assert!(!above.contains(term), "`{term}` is in:\n{above}");
+    }
+}
+
+/// Presses the button of the command, and returns the text that the browser then pastes.
+pub fn copy_command(page: &mut Browser) -> String {
+    page.call("Emulation.setFocusEmulationEnabled", &json!({"enabled": true}));
+    let click = "document.querySelector('.command button').click()";
+    page.call("Runtime.evaluate", &json!({"expression": click, "userGesture": true}));
+    wait_for(page, ".command button", "Copied");
+    page.evaluate("document.body.appendChild(document.createElement('textarea')).focus()");
+    page.call("Input.dispatchKeyEvent", &json!({"type": "keyDown", "commands": ["paste"]}));
+    page.evaluate("document.body.removeChild(document.querySelector('textarea')).value")
 }
 
 /// Checks the page's layout at phone and desktop width, in both colour schemes, and saves screenshots.
@@ -110,9 +145,9 @@ fn check_failover(fleet: &Fleet, page: &mut Browser) {
     check_layout(page, "degraded", HOST);
     fleet.run("simulate pass 1m shop.yaml");
     wait_for(page, "#node-node02", "service db started");
-    wait_for(page, "#recoveries", "node01 was offline for");
-    wait_for(page, "#recoveries", "db was down for");
-    wait_for(page, "h1", "healthy");
+    wait_for(page, "#outages", "node01 was offline for");
+    wait_for(page, "#outages", "db was down for");
+    wait_for(page, ".word", "healthy");
     assert_eq!(page.evaluate("document.querySelector('#reasons')"), "null");
     check_layout(page, "recovered", HOST);
     assert_eq!(page.evaluate("window.mark"), "same document");
@@ -145,6 +180,8 @@ fn a_failover_appears_without_a_reload_and_every_page_fits_a_phone() {
 
     drop(watch);
     wait_for(page, "#connection", "outdated");
+    assert_eq!(page.evaluate("document.title"), format!("not connected · {LONG_NAME}"));
+    assert!(text_of(page, "main").starts_with("The current state is unknown"));
     check_layout(page, "outdated", HOST);
     let _restarted = fleet.watch(&address);
     wait_for(page, "#connection", "Live");

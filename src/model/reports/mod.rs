@@ -9,6 +9,7 @@ pub(crate) mod file_history;
 pub(crate) mod history;
 pub(crate) mod import;
 pub(crate) mod outcome;
+pub(crate) mod overview;
 pub(crate) mod phases;
 pub(crate) mod resync;
 pub(crate) mod run;

@@ -37,6 +37,9 @@ pub struct Status {
     /// The command that sets the cluster up, if none of it exists yet.
     #[serde(skip)]
     pub first_command: Option<String>,
+    /// The addresses and the storage of the services, for the status page.
+    #[serde(skip)]
+    pub overview: super::overview::Overview,
     /// The nodes.
     pub nodes: Vec<NodeStatus>,
     /// The trusted pool of GlusterFS, as each node reports it.

@@ -66,6 +66,7 @@ fn of_nodes(cx: &PlanContext<'_>) -> Status {
         mounts: Vec::new(),
         manager: None,
         backups: Vec::new(),
+        overview: crate::model::Overview::default(),
         certificates: Vec::new(),
         omitted: Vec::new(),
         separate_problems: Vec::new(),

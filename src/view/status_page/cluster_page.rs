@@ -1,10 +1,13 @@
-//! The page of one cluster: its health, its nodes, failovers and volumes, pending changes, and recoveries.
+//! The page of one cluster. Its first part is for all readers, and has none of the terms of Pacemaker or GlusterFS.
+//! The details follow: nodes, failovers, volumes and pending changes.
 
 use jiff::Timestamp;
 use maud::{Markup, html};
 
-use super::widgets::{self, OverallState, Tone, badge, sentence};
-use super::{ClusterView, StatusPage, recent_outages, topology};
+use super::service_table::ServiceTable;
+use super::state::OverallState;
+use super::widgets::{self, Tone, badge, sentence};
+use super::{ClusterView, StatusPage, headline, recent_outages, topology};
 use crate::model::{
     BackupStatus, DrillOutcome, DrillStatus, FailoverStatus, NodeFailure, PlannedStep, Status, StepState, Work,
 };
@@ -14,25 +17,37 @@ use crate::view::{count, drill};
 #[must_use]
 pub fn cluster(cluster: &ClusterView<'_>, now: Timestamp) -> StatusPage {
     let state = OverallState::of(cluster);
-    let title = format!("{} is {} · bricklayer", cluster.name, state.label().1);
-    let mut page = StatusPage { title, root: "../", now, parts: Vec::new() };
-    page.add("summary", "summary", &summary(cluster, state));
-    let reasons = widgets::reasons(cluster);
-    if !reasons.is_empty() {
-        let class = if state.label().0 == Tone::Bad { "callout bad" } else { "callout warn" };
-        let text = html! {
-            ul { @for reason in reasons { li { (sentence(reason)) } } }
-            @if let Some(node) = cluster.served_by {
-                p { "Type commands as root on " (node) ". " code { "bricklayer status" } " shows the current state." }
-            }
-        };
-        page.add("reasons", class, &text);
-    }
+    let mut page = StatusPage::new(state, state.word(), cluster.name.as_str(), "../", now);
+    page.add("offline", "callout", &offline(cluster));
+    page.add("context", "context", &context(cluster));
+    page.add("summary", &format!("headline {}", state.tone().class()), &headline::headline(cluster, state));
     if let Some(file) = cluster.invalid_spec {
         let text = html! { (widgets::invalid_spec(file)) ". Its last valid version remains in use." };
         page.add("specs", "callout warn", &text);
     }
-    let Some(observed @ ClusterSample { status, .. }) = cluster.observed else { return page };
+    let status = cluster.current().map(|it| &it.status);
+    if let Some(table) = (ServiceTable { status, known: cluster.last_known }).render() {
+        page.add("services", "card table", &table);
+    }
+    if let Some(status) = status {
+        page.add("servers", "card servers", &topology::servers(status));
+    }
+    // Only Pacemaker logs outages.
+    if cluster.history.is_some() || status.and_then(|it| it.manager.as_ref()).is_some_and(|it| !it.rgmanager) {
+        page.add("outages", "card", &recent_outages::outages(cluster.history));
+    }
+    if let Some(observed) = cluster.current() {
+        add_details(&mut page, cluster, observed);
+    }
+    page
+}
+
+fn add_details(page: &mut StatusPage, cluster: &ClusterView<'_>, observed: &ClusterSample) {
+    let status = &observed.status;
+    page.add("details", "divider", &details_heading(status));
+    if !status.notices.is_empty() || !status.omitted.is_empty() {
+        page.add("notices", "card", &notices(status));
+    }
     page.add("nodes", "plain", &topology::nodes(status));
     if let Some(manager) = status.manager.as_ref().filter(|manager| !manager.failover.is_empty()) {
         page.add("failover", "card", &failover(&manager.failover));
@@ -41,29 +56,19 @@ pub fn cluster(cluster: &ClusterView<'_>, now: Timestamp) -> StatusPage {
         page.add("drills", "card", &drills(&manager.drills));
     }
     for volume in &status.volumes {
-        let chart = cluster.heal_counts.chart(volume, now);
+        let chart = cluster.heal_counts.chart(volume, page.now);
         page.add(&format!("volume-{}", volume.name), "card", &topology::volume(status, volume, &chart));
     }
     if !status.backups.is_empty() {
-        page.add("backups", "card", &backups(&status.backups));
+        page.add("backups", "card", &backups(status));
     }
-    // Only Pacemaker logs outages.
-    let has_history = status.manager.as_ref().is_some_and(|manager| !manager.rgmanager);
-    page.add("pending", if has_history { "card half" } else { "card" }, &pending_changes(observed));
-    if has_history {
-        page.add("recoveries", "card half", &recent_outages::recoveries(cluster.history));
-    }
-    if !status.notices.is_empty() || !status.omitted.is_empty() {
-        page.add("notices", "card", &notices(status));
-    }
-    page
+    page.add("pending", "card", &pending_changes(observed));
 }
 
 /// The 404 page for a cluster name that no valid spec defines.
 #[must_use]
 pub fn not_watched(name: &str, now: Timestamp) -> StatusPage {
-    let mut page =
-        StatusPage { title: format!("{name} is not watched · bricklayer"), root: "../", now, parts: vec![] };
+    let mut page = StatusPage::new(OverallState::Unknown, "not watched", name, "../", now);
     let text = html! { (back()) h1 { (name) " is not watched" } p .facts { "No valid spec defines this cluster." } };
     page.add("summary", "summary", &text);
     page
@@ -73,22 +78,39 @@ fn back() -> Markup {
     html! { a .back href="../" { "← All clusters" } }
 }
 
-fn summary(cluster: &ClusterView<'_>, state: OverallState) -> Markup {
-    let manager = cluster.observed.and_then(|observed| observed.status.manager.as_ref());
+/// `page.js` shows this while the server sends nothing. If that is a node, it may be the one that has failed.
+fn offline(cluster: &ClusterView<'_>) -> Markup {
+    let others = cluster.last_known.overview.pages.iter().filter(|(node, _)| cluster.served_by != Some(node));
+    html! {
+        (widgets::offline(cluster.served_by.map_or(cluster.shell.host.as_str(), |node| node.as_str())))
+        @for (node, url) in others { p { a href=(url) { "Open the page of " (node) } } }
+    }
+}
+
+fn context(cluster: &ClusterView<'_>) -> Markup {
+    let notices = cluster.current().map_or(0, |it| it.status.notices.len() + it.status.omitted.len());
     html! {
         @if cluster.served_by.is_none() { (back()) }
-        h1 { (cluster.name) " " (badge(state.label())) }
         p .facts {
             @if cluster.is_simulated { span { "simulated" } }
             @if let Some(node) = cluster.served_by { span { "seen from " (node) } }
-            @match manager.map(|manager| manager.quorate) {
-                Some(Some(true)) => span { "quorate" },
-                Some(Some(false)) => b { "no quorum" },
-                Some(None) => span { "quorum unknown" },
+            (widgets::checked(cluster))
+            @if notices > 0 { a href="#notices" { (count(notices, "notice")) } }
+            @if let Some(pending) = widgets::pending(cluster) { a href="#pending" { (pending) } }
+        }
+    }
+}
+
+fn details_heading(status: &Status) -> Markup {
+    html! {
+        h2 { "Details for administrators" }
+        p .muted {
+            @match status.manager.as_ref().map(|manager| manager.quorate) {
+                Some(Some(true)) => "Enough nodes are in contact to run services (quorum).",
+                Some(Some(false)) => "Too few nodes are in contact to run services (no quorum).",
+                Some(None) => "It is unknown whether enough nodes are in contact to run services (quorum).",
                 None => {}
             }
-            @if let Some(pending) = widgets::pending(cluster) { a href="#pending" { (pending) } }
-            (widgets::checked(cluster))
         }
     }
 }
@@ -137,21 +159,25 @@ fn drills(drills: &[DrillStatus]) -> Markup {
     }
 }
 
-fn backups(backups: &[BackupStatus]) -> Markup {
+fn backups(status: &Status) -> Markup {
     let label = |backup: &BackupStatus| match backup.ok {
         Some(true) => (Tone::Good, "works"),
         Some(false) => (Tone::Bad, "failing"),
-        None => (Tone::Unknown, "none yet"),
+        None if widgets::awaits_first(status, backup) => (Tone::Unknown, "none yet"),
+        None => (Tone::Unknown, "unknown"),
     };
-    let time = |at: Option<Timestamp>| at.map_or_else(|| html! { "never" }, widgets::moment);
+    let time = |at: Option<Timestamp>, is_known: bool| {
+        at.map_or_else(|| html! { (if is_known { "none yet" } else { "unknown" }) }, widgets::moment)
+    };
     html! {
         h2 { "Backups" }
         ul .list {
-            @for backup in backups {
+            @for backup in &status.backups {
                 li {
                     div .spread { span { b { (backup.name) } " of " (backup.source) } (badge(label(backup))) }
                     p .muted {
-                        "Last backup: " (time(backup.last_backup)) ". Verified: " (time(backup.verified)) "."
+                        "Last backup: " (time(backup.last_backup, widgets::awaits_first(status, backup)))
+                        ". Last test restore: " (time(backup.verified, widgets::has_all_reports(status, backup))) "."
                         @if let Some(lag) = backup.archive_lag_seconds { " Archive lag: " (lag) " s." }
                     }
                 }

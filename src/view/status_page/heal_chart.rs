@@ -37,7 +37,7 @@ impl HealCounts {
         html! {
             div .heal {
                 p {
-                    small { "Entries to heal" }
+                    small { "Files with an outdated copy" br; "(entries to heal)" }
                     @if let Some(entries) = volume.heal_pending { strong { (entries) } }
                     @else { strong .muted { "unknown" } }
                 }

@@ -3,9 +3,14 @@
 //! A page is a list of parts. While a browser shows it, `page.js` replaces the parts that have changed. `maud` escapes
 //! all text, so a node cannot add markup. All links are relative, so that a reverse proxy can use any path.
 
+mod cluster_page;
 mod fleet;
+mod headline;
 mod heal_chart;
+mod last_known;
 mod recent_outages;
+mod service_table;
+mod state;
 mod topology;
 mod widgets;
 
@@ -19,9 +24,11 @@ use serde_json::json;
 pub use cluster_page::{cluster, not_watched};
 pub use fleet::fleet;
 pub use heal_chart::HealCounts;
+pub use last_known::LastKnown;
 
 use super::metrics::{ClusterSample, Reconciles};
 use crate::model::{ClusterName, History, NodeName};
+use state::OverallState;
 
 /// The files that every page loads: path, content type and content.
 pub const ASSETS: [(&str, &str, &str); 3] = [
@@ -30,6 +37,13 @@ pub const ASSETS: [(&str, &str, &str); 3] = [
     ("/icon.svg", "image/svg+xml", include_str!("icon.svg")),
 ];
 
+/// Where `watch` was started. The paths in the suggested commands are valid there.
+#[derive(Clone, Debug, Default)]
+pub struct ShellPlace {
+    pub host: String,
+    pub folder: String,
+}
+
 /// Everything that the HTML status pages show about one cluster.
 #[derive(Clone, Copy, Debug)]
 pub struct ClusterView<'a> {
@@ -37,21 +51,36 @@ pub struct ClusterView<'a> {
     pub is_simulated: bool,
     /// The node that serves the page. It then has no other cluster.
     pub served_by: Option<&'a NodeName>,
+    pub shell: &'a ShellPlace,
     /// The path of the cluster's spec file, set only while that file is invalid.
     pub invalid_spec: Option<&'a Path>,
     /// The last observed status and pending changes. `None` before the first reconcile, and after one that could not
     /// observe the nodes.
     pub observed: Option<&'a ClusterSample>,
+    /// Why the last reconcile could not observe the nodes.
+    pub failure: Option<&'a str>,
+    /// Whether `observed` is too old to count as the current state.
+    pub is_overdue: bool,
+    pub last_known: &'a LastKnown,
     pub reconciles: &'a Reconciles,
     pub heal_counts: &'a HealCounts,
-    /// The past outages from the nodes' logs. `None` until `watch` has seen the cluster recover from one.
+    /// The past outages from the nodes' logs. `None` until `watch` has read them.
     pub history: Option<&'a History>,
+}
+
+impl<'a> ClusterView<'a> {
+    fn current(&self) -> Option<&'a ClusterSample> {
+        self.observed.filter(|_| !self.is_overdue)
+    }
 }
 
 /// A rendered status page, split into HTML sections so that a browser can be sent only the changed ones.
 #[derive(Clone, Debug, Default)]
 pub struct StatusPage {
     title: String,
+    /// The title while the browser gets no updates.
+    offline_title: String,
+    state: OverallState,
     /// The link from this page to the list of clusters.
     root: &'static str,
     now: Timestamp,
@@ -60,13 +89,19 @@ pub struct StatusPage {
 }
 
 impl StatusPage {
+    /// A narrow tab shows only the first words of its title, so the `headline` comes first.
+    fn new(state: OverallState, headline: &str, subject: &str, root: &'static str, now: Timestamp) -> Self {
+        let (title, offline_title) = (format!("{headline} · {subject}"), format!("not connected · {subject}"));
+        Self { title, offline_title, state, root, now, parts: Vec::new() }
+    }
+
     fn add(&mut self, id: &str, class: &str, content: &Markup) {
         self.parts.push((id.to_owned(), html! { section id=(id) class=(class) { (content) } }.into_string()));
     }
 
     #[must_use]
     pub fn document(&self) -> String {
-        let Self { title, root, now, parts } = self;
+        let Self { title, offline_title, state, root, now, parts } = self;
         let document = html! {
             (DOCTYPE)
             html lang="en" {
@@ -74,11 +109,11 @@ impl StatusPage {
                     meta charset="utf-8";
                     meta name="viewport" content="width=device-width, initial-scale=1";
                     title { (title) }
-                    link rel="icon" href={ (root) "icon.svg" };
+                    link rel="icon" href=(state.icon());
                     link rel="stylesheet" href={ (root) "page.css" };
                     script defer src={ (root) "page.js" } {}
                 }
-                body data-now=(now) {
+                body data-now=(now) data-offline-title=(offline_title) data-offline-icon=(OverallState::Unknown.icon()) {
                     header {
                         a .brand href=(root) { img src={ (root) "icon.svg" } alt=""; "bricklayer" }
                         span #connection role="status" {}
@@ -98,8 +133,10 @@ impl StatusPage {
         let mut parts = self.parts_by_id();
         parts.retain(|id, part| known.get(id) != Some(part));
         let order = Some(self.ids()).filter(|ids| *ids != shown.ids());
+        let icon = (shown.parts.is_empty() || shown.state != self.state).then(|| self.state.icon());
+        let event = json!({"now": self.now, "title": self.title, "icon": icon, "parts": parts, "order": order});
         // JSON has no line break, which would end the event.
-        format!("data: {}\n\n", json!({"now": self.now, "title": self.title, "parts": parts, "order": order}))
+        format!("data: {event}\n\n")
     }
 
     fn ids(&self) -> Vec<&String> {
@@ -111,6 +148,5 @@ impl StatusPage {
     }
 }
 
-mod cluster_page;
 #[cfg(test)]
 mod tests;

@@ -3,12 +3,15 @@
 
 // After this time without an event, the page is marked as outdated and connects again.
 const SILENCE_MS = 6000;
+// A browser opens only six connections to a server, so a hidden tab takes one event at this interval.
+const HIDDEN_MS = 20000;
 
 const main = document.querySelector("main");
+const icon = document.querySelector("link[rel=icon]");
 // Ages use the clock of the server, because the clock of the browser can differ.
 let clockOffset = Date.parse(document.body.dataset.now) - Date.now();
 let events;
-let silence;
+let timer;
 
 function setText(element, text) {
   if (element.textContent !== text) element.textContent = text;
@@ -16,7 +19,8 @@ function setText(element, text) {
 
 function age(seconds) {
   if (seconds < 120) return `${seconds} s`;
-  return seconds < 7200 ? `${Math.floor(seconds / 60)} min` : `${Math.floor(seconds / 3600)} h`;
+  if (seconds < 7200) return `${Math.floor(seconds / 60)} min`;
+  return seconds < 172800 ? `${Math.floor(seconds / 3600)} h` : `${Math.floor(seconds / 86400)} days`;
 }
 
 function showAges() {
@@ -31,49 +35,80 @@ function showConnection(isLive) {
   setText(document.getElementById("connection"), isLive ? "Live" : "Not connected: outdated");
 }
 
+function showOutdated() {
+  showConnection(false);
+  document.title = document.body.dataset.offlineTitle;
+  icon.href = document.body.dataset.offlineIcon;
+}
+
+const FOCUSABLE = "a, button, summary";
+
 function replaceParts(parts, order) {
   const focused = document.activeElement.closest("main > section");
+  const position = focused && [...focused.querySelectorAll(FOCUSABLE)].indexOf(document.activeElement);
+  const open = [...main.querySelectorAll("details[open]")].map((fold) => fold.id);
   for (const [id, html] of Object.entries(parts)) {
     const part = document.getElementById(id) ?? main.appendChild(document.createElement("section"));
     part.outerHTML = html;
   }
   if (order) main.replaceChildren(...order.map((id) => document.getElementById(id)));
+  for (const id of open) document.getElementById(id)?.setAttribute("open", "");
   if (focused && document.activeElement === document.body) {
-    document.getElementById(focused.id)?.querySelector("a")?.focus({ preventScroll: true });
+    document.getElementById(focused.id)?.querySelectorAll(FOCUSABLE)[position]?.focus({ preventScroll: true });
   }
+}
+
+function after(milliseconds, action) {
+  clearTimeout(timer);
+  timer = setTimeout(action, milliseconds);
 }
 
 function expectEvent() {
-  clearTimeout(silence);
-  silence = setTimeout(() => {
-    showConnection(false);
+  after(SILENCE_MS, () => {
+    showOutdated();
     connect();
-  }, SILENCE_MS);
+  });
 }
 
-function update(event) {
-  const { now, title, parts, order } = JSON.parse(event.data);
-  clockOffset = Date.parse(now) - Date.now();
-  document.title = title;
-  replaceParts(parts, order);
+function update(message) {
+  const event = JSON.parse(message.data);
+  clockOffset = Date.parse(event.now) - Date.now();
+  document.title = event.title;
+  if (event.icon) icon.href = event.icon;
+  replaceParts(event.parts, event.order);
   showAges();
   showConnection(true);
-  expectEvent();
+  if (!document.hidden) return expectEvent();
+  events.close();
+  after(HIDDEN_MS, connect);
 }
 
-// A browser opens only six connections to a server, so a hidden tab closes its own.
 function connect() {
   events?.close();
-  if (document.hidden) {
-    document.title = document.title.replace(/^(\(paused\) )?/, "(paused) ");
-    return;
-  }
   events = new EventSource(`${location.origin}${location.pathname}?events`);
   events.onmessage = update;
   expectEvent();
 }
 
+// Without TLS, a page has no `navigator.clipboard`. If both ways fail, the command stays selected.
+async function copy(button) {
+  const command = button.previousElementSibling;
+  getSelection().selectAllChildren(command);
+  let isCopied = true;
+  try {
+    await navigator.clipboard.writeText(command.textContent);
+  } catch {
+    isCopied = document.execCommand("copy");
+  }
+  setText(button, isCopied ? "Copied" : "Press Ctrl+C");
+  setTimeout(() => setText(button, "Copy"), 3000);
+}
+
+main.addEventListener("click", ({ target }) => target.matches(".command button") && copy(target));
 document.addEventListener("visibilitychange", connect);
+// A browser stops all scripts of an unused tab, but keeps its title.
+document.addEventListener("freeze", showOutdated);
+document.addEventListener("resume", connect);
 setInterval(showAges, 1000);
 showAges();
 connect();

@@ -1,4 +1,4 @@
-//! The latest outages from which a cluster has recovered, with the same durations as `status --history`.
+//! The latest outages of a cluster, with the same durations as `status --history`.
 
 use std::cmp::Reverse;
 
@@ -9,14 +9,18 @@ use super::widgets::moment;
 use crate::model::{Absence, History, Interruption};
 use crate::view::outage_history::{cause_suffix, downtime, length};
 
-const MAX_RECOVERIES: usize = 5;
+const MAX_OUTAGES: usize = 5;
 
-pub fn recoveries(history: Option<&History>) -> Markup {
+pub fn outages(history: Option<&History>) -> Markup {
     let latest = history.map(latest).unwrap_or_default();
     html! {
-        h2 { "Recoveries" }
-        @if latest.is_empty() { p .muted { "None seen since " code { "watch" } " started." } }
+        h2 { "Recent outages" }
         ul .list {
+            @match history {
+                None => li .muted { "Not known yet. They are read from the logs of the servers." },
+                Some(it) if latest.is_empty() && it.unreachable_nodes.is_empty() => li .muted { "None in the last 30 days." },
+                Some(_) => {}
+            }
             @for (at, text) in latest { li .spread { div { (text) } small { (moment(at)) } } }
             @for node in history.iter().flat_map(|history| &history.unreachable_nodes) {
                 li .muted { (node) " did not answer: events that only it logged are missing" }
@@ -26,30 +30,40 @@ pub fn recoveries(history: Option<&History>) -> Markup {
 }
 
 fn latest(history: &History) -> Vec<(Timestamp, Markup)> {
-    let nodes = history.absences.iter().filter_map(|absence| Some((absence.began_at, of_node(absence)?)));
-    let services = history.interruptions.iter().filter_map(|outage| Some((outage.since, of_service(outage)?)));
+    let nodes = history.absences.iter().map(|absence| (absence.began_at, of_node(absence)));
+    let services = history.interruptions.iter().map(|outage| (outage.since, of_service(outage)));
     let mut all: Vec<_> = nodes.chain(services).collect();
     all.sort_by_key(|(at, _)| Reverse(*at));
-    all.truncate(MAX_RECOVERIES);
+    all.truncate(MAX_OUTAGES);
     all
 }
 
-/// The HTML entry for a node outage and the service downtime it caused. `None` if the node has not rejoined.
-fn of_node(absence: &Absence) -> Option<Markup> {
-    let offline = length(absence.member_at?.duration_since(absence.began_at));
-    Some(html! {
-        p { b { (absence.node) } " was offline for " b .duration { (offline) } (cause_suffix(absence.cause)) }
-        @for text in absence.services.iter().chain(&absence.failbacks).filter_map(of_service) { (text) }
-    })
+/// The outage of a node, and the downtime of its services.
+fn of_node(absence: &Absence) -> Markup {
+    html! {
+        p {
+            b { (absence.node) }
+            @match absence.member_at {
+                Some(back) => { " was offline for " b .duration { (length(back.duration_since(absence.began_at))) } }
+                None => " went offline",
+            }
+            (cause_suffix(absence.cause))
+        }
+        @for outage in absence.services.iter().chain(&absence.failbacks) { (of_service(outage)) }
+    }
 }
 
-/// The HTML entry for a service outage. `None` if the service has not started again.
-fn of_service(outage: &Interruption) -> Option<Markup> {
-    let node = outage.to.as_ref()?;
-    Some(html! {
+fn of_service(outage: &Interruption) -> Markup {
+    html! {
         p {
-            b { (outage.service) } " was down for " b .duration { (downtime(outage)) }
-            span .muted { ", then ran on " (node) }
+            b { (outage.service) }
+            @match &outage.to {
+                Some(node) => {
+                    " was down for " b .duration { (downtime(outage)) }
+                    span .muted { ", then ran on " (node) }
+                }
+                None => " went down",
+            }
         }
-    })
+    }
 }

@@ -2,9 +2,20 @@
 
 use maud::{Markup, html};
 
-use super::widgets::{Tone, badge, membership, moment, node_label, sentence, service_label, services};
-use crate::model::{BrickStatus, NodeStatus, ServiceStatus, Status, VolumePhase, VolumeStatus, human_size};
+use super::last_known::VolumeSpace;
+use super::widgets::{Tone, badge, membership, moment, node_label, sentence, service_label, services, usage};
+use crate::model::{
+    BrickStatus, MemberPhase, NodeStatus, ServicePhase, ServiceStatus, Status, VolumePhase, VolumeStatus, human_size,
+};
 use crate::view::metrics::last_fenced;
+
+/// The nodes in one line, for the first screen.
+pub fn servers(status: &Status) -> Markup {
+    html! {
+        h2 { "Servers" }
+        @for node in &status.nodes { span { b { (node.name) } " " (badge(node_label(status, node))) } }
+    }
+}
 
 pub fn nodes(status: &Status) -> Markup {
     let has_no_node = |service: &&ServiceStatus| !status.nodes.iter().any(|node| runs_on(service, node));
@@ -30,11 +41,16 @@ fn node(status: &Status, node: &NodeStatus) -> Markup {
                 (badge((tone, word)))
             }
             p .facts {
-                @if let Some(state) = membership(status, node).filter(|state| state.word() != word) { span { (state) } }
+                @if let Some(state) = membership(status, node).filter(|state| state.word() != word) {
+                    span {
+                        @if state == MemberPhase::ToBeFenced { "to be switched off by the cluster (fenced)" }
+                        @else { (state) }
+                    }
+                }
                 @if let Some(os) = &node.os { span { (os) } }
-                @if is_dc { abbr title="designated controller" { "DC" } }
+                @if is_dc { span { "coordinates the cluster (DC)" } }
                 @if let Some(at) = manager.and_then(|manager| last_fenced(manager, node.name.as_str())) {
-                    span { "fenced " (moment(at)) }
+                    span { "last switched off by the cluster (fenced): " (moment(at)) }
                 }
             }
             @for running in services(status).filter(|service| runs_on(service, node)) { (service(running)) }
@@ -43,7 +59,7 @@ fn node(status: &Status, node: &NodeStatus) -> Markup {
 }
 
 fn service(service: &ServiceStatus) -> Markup {
-    let (tone, word) = service_label(service);
+    let (tone, word) = (service_label(service.state).0, service.state.map_or("unknown", ServicePhase::word));
     html! {
         div .service .(tone) {
             div .spread { span { span .kind { "service " } b { (service.name) } } " " span .state { (word) } }
@@ -63,7 +79,7 @@ pub fn volume(status: &Status, volume: &VolumeStatus, heal_chart: &Markup) -> Ma
         div .title {
             h3 { span .kind { "volume " } (volume.name) span .kind { ", " (volume.shape) } }
             @if let Some(entries @ 1..) = volume.split_brain {
-                (badge((Tone::Bad, &format!("{entries} in split-brain"))))
+                (badge((Tone::Bad, &format!("{entries} with conflicting copies (split-brain)"))))
             }
             (badge((tone, &word.to_lowercase())))
         }
@@ -85,12 +101,10 @@ fn brick(brick: &BrickStatus) -> Markup {
             p { b { (brick.node) } " " span .state { (word) } }
             small { (brick.path) }
             @if let (Some(free), Some(size @ 1..)) = (brick.free, brick.size) {
-                svg .usage aria-hidden="true" {
-                    rect width={ (u128::from(size.saturating_sub(free)) * 100 / u128::from(size)) "%" } height="100%" {}
-                }
-                small { (human_size(free)) " of " (human_size(size)) " free" }
+                (usage(VolumeSpace { free, size }))
+                small { "server's disk: " (human_size(free)) " of " (human_size(size)) " free" }
             }
-            @if let Some(entries @ 1..) = brick.pending { small .state .warn { (entries) " to heal from here" } }
+            @if let Some(entries @ 1..) = brick.pending { small .state .warn { (entries) " to copy from here" } }
         }
     }
 }

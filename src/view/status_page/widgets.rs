@@ -6,7 +6,8 @@ use jiff::Timestamp;
 use maud::{Markup, Render, html};
 
 use super::ClusterView;
-use crate::model::{Health, MemberPhase, NodeStatus, ServicePhase, ServiceStatus, Status};
+use super::last_known::VolumeSpace;
+use crate::model::{BackupStatus, MemberPhase, NodeStatus, ServicePhase, ServiceStatus, Status};
 use crate::view::{clean, count};
 
 /// The CSS class that gives an element the colour of its state. The state is always written in words, too.
@@ -15,65 +16,26 @@ pub enum Tone {
     Good,
     Warn,
     Bad,
+    /// Stopped on purpose.
+    Paused,
     Unknown,
+}
+
+impl Tone {
+    pub fn class(self) -> &'static str {
+        match self {
+            Self::Good => "good",
+            Self::Warn => "warn",
+            Self::Bad => "bad",
+            Self::Paused => "paused",
+            Self::Unknown => "unknown",
+        }
+    }
 }
 
 impl Render for Tone {
     fn render_to(&self, buffer: &mut String) {
-        buffer.push_str(match self {
-            Self::Good => "good",
-            Self::Warn => "warn",
-            Self::Bad => "bad",
-            Self::Unknown => "unknown",
-        });
-    }
-}
-
-/// The state of a cluster in one word, worst first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum OverallState {
-    /// No node answers. The health is unknown, but everything may be down.
-    Unreachable,
-    Degraded,
-    Unknown,
-    NotChecked,
-    Healthy,
-}
-
-impl OverallState {
-    pub fn of(cluster: &ClusterView<'_>) -> Self {
-        if cluster.observed.is_some_and(|observed| observed.status.nodes.iter().all(|node| !node.reachable)) {
-            return Self::Unreachable;
-        }
-        match cluster.observed.map(|observed| observed.status.health) {
-            Some(Health::Healthy) => Self::Healthy,
-            Some(Health::Degraded) => Self::Degraded,
-            None if cluster.reconciles.failed == 0 => Self::NotChecked,
-            Some(Health::Unknown) | None => Self::Unknown,
-        }
-    }
-
-    pub fn needs_attention(self) -> bool {
-        self <= Self::Unknown
-    }
-
-    pub fn label(self) -> (Tone, &'static str) {
-        match self {
-            Self::Unreachable => (Tone::Bad, "unreachable"),
-            Self::Degraded => (Tone::Bad, "degraded"),
-            Self::Unknown => (Tone::Warn, "unknown"),
-            Self::NotChecked => (Tone::Unknown, "not checked yet"),
-            Self::Healthy => (Tone::Good, "healthy"),
-        }
-    }
-}
-
-/// Why the cluster is not healthy.
-pub fn reasons<'a>(cluster: &ClusterView<'a>) -> Vec<&'a str> {
-    match cluster.observed {
-        Some(observed) => observed.status.because.iter().map(String::as_str).collect(),
-        None if cluster.reconciles.failed > 0 => vec!["the last check failed; the log of `watch` has the reason"],
-        None => Vec::new(),
+        buffer.push_str(self.class());
     }
 }
 
@@ -90,17 +52,34 @@ pub fn sentence(text: &str) -> Markup {
     }
 }
 
+/// A list that the reader has to open. `page.js` keeps it open by its `id`.
+pub fn fold<'a>(id: &str, title: &str, items: impl IntoIterator<Item = &'a String>) -> Markup {
+    html! { details id=(id) { summary { (title) } ul { @for item in items { li { (sentence(item)) } } } } }
+}
+
+pub fn usage(space: VolumeSpace) -> Markup {
+    html! { svg .usage aria-hidden="true" { rect width={ (space.used_percent()) "%" } height="100%" {} } }
+}
+
+/// The text for a page that gets no updates from `host`.
+pub fn offline(host: &str) -> Markup {
+    html! {
+        p { strong { "The current state is unknown" } }
+        p { "This page gets no updates from " (host) ". The services may still work, but all that follows is outdated." }
+    }
+}
+
 pub fn invalid_spec(file: &Path) -> Markup {
     html! { code { (file.display()) } " cannot be used; the log of " code { "watch" } " has the reason" }
 }
 
-/// Renders the time of the cluster's last check. `page.js` turns it into an age, so the server need not resend it.
 pub fn checked(cluster: &ClusterView<'_>) -> Markup {
-    html! {
-        @if let Some(at) = cluster.reconciles.last_end {
-            span { "checked " time .age datetime=(at) { (at.strftime("at %H:%M:%S")) } }
-        }
-    }
+    html! { @if let Some(at) = cluster.reconciles.last_end { span { "checked " (age(at)) } } }
+}
+
+/// `page.js` turns the time into an age, so the server need not send it again.
+pub fn age(at: Timestamp) -> Markup {
+    html! { time .age datetime=(at) title=(at.strftime("%F %T UTC")) { (at.strftime("%b %-d, %H:%M")) } }
 }
 
 pub fn moment(at: Timestamp) -> Markup {
@@ -109,7 +88,7 @@ pub fn moment(at: Timestamp) -> Markup {
 
 /// The label for a cluster's pending changes, such as `2 changes pending`. `None` if there are none.
 pub fn pending(cluster: &ClusterView<'_>) -> Option<String> {
-    let total = cluster.observed?.pending.total();
+    let total = cluster.current()?.pending.total();
     (total > 0).then(|| format!("{} pending", count(total, "change")))
 }
 
@@ -117,13 +96,26 @@ pub fn services(status: &Status) -> impl Iterator<Item = &ServiceStatus> {
     status.manager.iter().flat_map(|manager| &manager.services)
 }
 
-pub fn service_label(service: &ServiceStatus) -> (Tone, &str) {
-    match service.state {
-        Some(state @ ServicePhase::Started) => (Tone::Good, state.word()),
-        Some(state @ ServicePhase::Failed) => (Tone::Bad, state.word()),
-        Some(state) => (Tone::Warn, state.word()),
+/// Whether the service runs. The details have its exact phase.
+pub fn service_label(state: Option<ServicePhase>) -> (Tone, &'static str) {
+    match state {
+        Some(ServicePhase::Started) => (Tone::Good, "running"),
+        Some(ServicePhase::Failed | ServicePhase::Waiting | ServicePhase::Starting) => (Tone::Bad, "down"),
+        Some(ServicePhase::NotConfigured) => (Tone::Paused, "not set up"),
+        Some(state @ (ServicePhase::Stopped | ServicePhase::Stopping | ServicePhase::Frozen)) => {
+            (Tone::Paused, state.word())
+        }
         None => (Tone::Unknown, "unknown"),
     }
+}
+
+/// Whether it is known that no backup is complete. A node that does not answer may have made one.
+pub fn awaits_first(status: &Status, backup: &BackupStatus) -> bool {
+    backup.ok.is_none() && backup.last_backup.is_none() && has_all_reports(status, backup)
+}
+
+pub fn has_all_reports(status: &Status, backup: &BackupStatus) -> bool {
+    backup.checked.is_some() && status.nodes.iter().all(|node| node.reachable && node.drained != Some(true))
 }
 
 /// The state of the node according to the cluster manager.
@@ -134,12 +126,13 @@ pub fn membership(status: &Status, node: &NodeStatus) -> Option<MemberPhase> {
 pub fn node_label(status: &Status, node: &NodeStatus) -> (Tone, &'static str) {
     match membership(status, node) {
         _ if !node.reachable => (Tone::Bad, "no answer"),
-        _ if node.stopped == Some(true) => (Tone::Warn, "stopped"),
-        _ if node.drained == Some(true) => (Tone::Warn, "drained"),
-        Some(state @ MemberPhase::Online) => (Tone::Good, state.word()),
-        Some(state @ (MemberPhase::Offline | MemberPhase::ToBeFenced)) => (Tone::Bad, state.word()),
+        _ if node.stopped == Some(true) => (Tone::Paused, "stopped"),
+        _ if node.drained == Some(true) => (Tone::Paused, "out of service"),
+        Some(MemberPhase::Online) => (Tone::Good, "online"),
+        Some(MemberPhase::Offline | MemberPhase::ToBeFenced) => (Tone::Bad, "on, but not in the cluster"),
+        Some(MemberPhase::Joining) => (Tone::Warn, "on, and waiting"),
         Some(state) => (Tone::Warn, state.word()),
-        None if status.manager.is_some() => (Tone::Unknown, "reachable"),
-        None => (Tone::Good, "reachable"),
+        None if status.manager.is_some() => (Tone::Unknown, "on"),
+        None => (Tone::Good, "on"),
     }
 }

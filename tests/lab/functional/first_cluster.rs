@@ -45,6 +45,6 @@ fn the_guide_works_from_bare_nodes_to_a_pulled_plug() {
     lab.wait_for_service_on(other, "db");
     assert_eq!(sql("TABLE kept").exits(0).stdout.trim(), "42");
     lab.try_sh(other, "bricklayer status").exits(2).prints(&active);
-    controls::assert_page_shows(&lab, other, &["degraded", "Type commands as root"]);
+    controls::assert_page_shows(&lab, other, &["at risk", "What to do"]);
     controls::kill_brick_and_await_it(&lab, other);
 }

@@ -42,7 +42,7 @@ pub fn assert_private(lab: &Lab, node: &str) {
     std::fs::write(lab.path("page-login"), lab.sh(node, &format!("cat {FOLDER}/password"))).unwrap();
     for page in ["/", "/metrics", "/?events"] {
         for login in ["", "-u admin:wrong"] {
-            lab.shell(&format!("{curl}'{page}' {login} -w '%{{http_code}}'")).exits(0).prints("wrong 401");
+            lab.shell(&format!("{curl}'{page}' {login} -w '%{{http_code}}'")).exits(0).prints("on each node. 401");
         }
     }
     lab.shell(&format!("{curl}/metrics -u \"admin:$(cat page-login)\"")).exits(0).prints("bricklayer_");
@@ -113,7 +113,7 @@ fn lose_bricks(guide: &Guide) {
     lab.wait_for_service_on(survivor, "files");
     lab.try_sh(survivor, "bricklayer status").exits(2).prints(acted);
     lab.wait_until_within(PATIENCE, survivor, "run-parts /etc/update-motd.d | grep 'ATTENTION.*bricklayer status'");
-    assert_page_shows(lab, survivor, &["degraded", "Type commands as root"]);
+    assert_page_shows(lab, survivor, &["at risk", "What to do"]);
     kill_brick_and_await_it(lab, survivor);
     lab.run(&["plug", acted]).exits(0);
     wait_until_healthy(lab);

@@ -45,6 +45,7 @@ mod service_link;
 mod shapes;
 mod snapshot_backups;
 mod snapshots;
+mod status_page;
 mod supervisor;
 mod update;
 mod upgrade;

@@ -13,7 +13,7 @@ use crate::cli::cluster::state_folder;
 use crate::cli::commands::init::random_password;
 use crate::model::SecretRef;
 use crate::transport::read_secret;
-use crate::watch::{self, Requests};
+use crate::watch::{self, Requests, Token};
 
 #[derive(Debug, Args)]
 pub(super) struct ListenArgs {
@@ -54,7 +54,10 @@ impl ListenArgs {
             file => file.clone(),
         };
         let token = file.as_deref().map(|file| private_file("token", file)).transpose()?;
-        let (requests, address) = Requests::listen(address, token.as_deref().map(str::trim), tls)
+        let place =
+            if self.token_file.is_some() { "the file of `--token-file`" } else { "`watch.token` in the state folder" };
+        let password = format!("the token in {place}; the log of `watch` has its path");
+        let (requests, address) = Requests::listen(address, token.map(|it| Token::new(it.trim(), &password)), tls)
             .await
             .map_err(|error| CliError::new(format!("cannot listen at {address}: {error}")))?;
         let login = file.map(|file| format!("; log in with any name, and the token in {}", file.display()));

@@ -18,6 +18,7 @@ use crate::cli::options::parse_duration;
 use crate::cli::{CliError, Exit, GlobalOptions, Interrupt};
 use crate::input::STANDARD_INPUT;
 use crate::run::cluster::Cluster;
+use crate::view::status_page::ShellPlace;
 use crate::watch::{self, SystemTriggers, WatchSettings};
 
 /// Keep clusters up to date: check them regularly, and correct what differs from the specs
@@ -80,6 +81,12 @@ fn parse_interval(text: &str) -> Result<Duration, String> {
     }
 }
 
+fn shell_place() -> ShellPlace {
+    let host = std::fs::read_to_string("/proc/sys/kernel/hostname");
+    let host = host.as_deref().map_or("the computer that serves this page", str::trim).to_owned();
+    ShellPlace { host, folder: std::env::current_dir().unwrap_or_default().display().to_string() }
+}
+
 /// Watches the specs at the path until SIGTERM or Ctrl-C.
 pub async fn run(args: &WatchArgs, global: &GlobalOptions) -> Result<Exit, CliError> {
     if args.options.path.as_os_str() == STANDARD_INPUT {
@@ -95,7 +102,8 @@ pub async fn run(args: &WatchArgs, global: &GlobalOptions) -> Result<Exit, CliEr
         parallel: args.parallel,
         seed: random(),
         now: Timestamp::now,
-        reads_history: args.server.listen.is_some(),
+        has_page: args.server.listen.is_some(),
+        shell: shell_place(),
         on_change: args.on_change.clone(),
         on_incident: args.on_incident.clone(),
         on_node: None,

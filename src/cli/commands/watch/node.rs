@@ -15,7 +15,7 @@ use crate::features::controls::program::{self, BINARY, NodeSettings, REPORTS, SI
 use crate::model::SecretRef;
 use crate::run::cluster::Cluster;
 use crate::transport::{read_secret, replace_process};
-use crate::watch::{self, NodeRole, Requests, SystemTriggers, WatchSettings};
+use crate::watch::{self, NodeRole, Requests, SystemTriggers, Token, WatchSettings};
 
 const CHECK_FILES_EVERY: Duration = Duration::from_secs(2);
 
@@ -26,7 +26,7 @@ pub(super) async fn run(settings: WatchSettings, interrupt: &Interrupt) -> Resul
     let own = fs::read(program::path("settings")).and_then(|it| Ok(serde_json::from_slice::<NodeSettings>(&it)?));
     let NodeSettings { port, correct_drift } = own.map_err(unusable)?;
     let on_node = Some(NodeRole { node: site.node, report: Path::new(REPORTS).join("report") });
-    let settings = WatchSettings { dry_run: !correct_drift, reads_history: true, on_node, ..settings };
+    let settings = WatchSettings { dry_run: !correct_drift, has_page: true, on_node, ..settings };
     let mut triggers = SystemTriggers::of(&file).map_err(unusable)?;
     let mut requests = serve(port).await;
     let open = |file: &Path, spec| -> Result<Box<dyn Cluster>, String> {
@@ -74,7 +74,9 @@ async fn listen(port: u16) -> Result<Requests, String> {
     let tls = pem
         .and_then(|pem| watch::tls_acceptor(&pem))
         .map_err(|error| format!("its certificate is unusable: {error}"))?;
-    let listen = |address| Requests::listen(SocketAddr::new(address, port), Some(password.trim()), Some(tls.clone()));
+    let place = format!("root finds it in {} on each node", program::path("password"));
+    let token = Token::new(password.trim(), &format!("the password of the status page; {place}"));
+    let listen = |address| Requests::listen(SocketAddr::new(address, port), Some(token.clone()), Some(tls.clone()));
     // The first one also accepts IPv4, and fails on a node without IPv6.
     let listening = match listen(Ipv6Addr::UNSPECIFIED.into()).await {
         Err(_) => listen(Ipv4Addr::UNSPECIFIED.into()).await,
