@@ -8,12 +8,13 @@ use crate::desired::resources::ports::PortMapping;
 use crate::desired::{Mount, Resource, Service};
 use crate::model::{Endpoint, Overview, ServiceName, ServiceOutline, Status, StorageOutline};
 use crate::observed::PlanContext;
+use crate::report::problems::ProblemList;
 use crate::report::roles::StatusPart;
 
 pub(super) struct Overviews;
 
 impl StatusPart for Overviews {
-    fn add_status(&self, cx: &PlanContext<'_>, status: &mut Status, _: &mut Vec<String>) {
+    fn add_status(&self, cx: &PlanContext<'_>, status: &mut Status, _: &mut ProblemList) {
         let spec = cx.spec;
         let jobs: Vec<Job<'_>> = Job::all(spec).collect();
         let outline = |name: &ServiceName, service: &Service| {

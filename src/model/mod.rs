@@ -84,7 +84,7 @@ pub use reports::verification::{ReplicaDifference, ReplicaDifferenceKind, Verifi
 pub(crate) use roles::Roles;
 pub use secret_ref::{Concealed, SecretError, SecretForm, SecretRef};
 pub use sentence::{Phrase, Sentence};
-pub use situation::{Fault, Impact, NodeFault, Problem, Remedy, RemedyCommand, Situation};
+pub use situation::{Experience, Fault, Impact, NodeFault, Problem, Remedy, RemedyCommand, Situation};
 pub use size::human_size;
 pub use spelling::{did_you_mean, nearest};
 pub use step::{Blocked, Cause, Hazard, Lane, NodeQuery, Place, Progress, Risk, Run, Step, Wait, Work};

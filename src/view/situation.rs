@@ -8,7 +8,7 @@ use crate::model::{Impact, Remedy, RemedyCommand, Situation, Status};
 const BODY: usize = 12;
 
 pub(super) fn write_situation(page: &mut WrappedText, status: &Status, label: Option<&str>) {
-    let Situation { severity, effect, cause, action, other_problems: _ } = &status.situation;
+    let Situation { severity, effect, cause, action, .. } = &status.situation;
     let (paint, word) = match severity {
         Impact::Healthy => (Paint::Good, severity.word()),
         Impact::Stopped => (Paint::Help, severity.word()),

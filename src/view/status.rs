@@ -388,6 +388,7 @@ pub(crate) mod tests {
                 effect: "volume data00 is running".into(),
                 cause: Some("node02 is off or disconnected".into()),
                 action: Some(Remedy { advice: "check the power and the network of node02".into(), command: None }),
+                experiences: [].into(),
                 other_problems: Vec::new(),
             },
             because: vec!["node02 cannot be reached: no route to host".into(), "data00 has 12 entries to heal".into()],

@@ -129,5 +129,5 @@ fn each_lesser_trouble_has_its_own_cause() {
     office.change(store_files(0));
 
     office.change(|world| world.unmount(&NodeName::from("node02"), "/data1"));
-    office.expect("failing-disk", "at risk", "disk");
+    office.expect("failing-disk", "at risk", "node02");
 }

@@ -1,20 +1,10 @@
 //! What users notice, and how bad that is.
 
 use crate::picture::{Activity, Fault, Picture, Workload};
-use crate::result::Impact;
+use crate::result::{Experience, Impact};
 
 /// A longer list ends with the number of the other names.
 const LONGEST_LIST: usize = 4;
-
-/// What a client of a workload notices, in the order of the sentence.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Experience {
-    Down,
-    ReadOnly,
-    Unknown,
-    Stopped,
-    Running,
-}
 
 pub(crate) fn of(picture: &Picture) -> (Impact, String) {
     use Experience::{Down, ReadOnly, Running, Stopped, Unknown};
@@ -58,7 +48,7 @@ pub(crate) fn of(picture: &Picture) -> (Impact, String) {
     (severity, if clauses.is_empty() { "the cluster has no services".to_owned() } else { clauses.join("; ") })
 }
 
-fn experience(picture: &Picture, workload: &Workload) -> Experience {
+pub(crate) fn experience(picture: &Picture, workload: &Workload) -> Experience {
     let faults = || picture.problems.iter().map(|it| &it.fault);
     let is_unusable = |fault: &Fault| match fault {
         Fault::Unresponsive { service, .. } | Fault::Outage { service } => *service == workload.name,

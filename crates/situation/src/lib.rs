@@ -11,7 +11,7 @@ mod picture;
 mod result;
 
 pub use picture::{Activity, Fault, NodeFault, Picture, Problem, Workload};
-pub use result::{Impact, Remedy, RemedyCommand, Situation};
+pub use result::{Experience, Impact, Remedy, RemedyCommand, Situation};
 
 use advice::Advice;
 
@@ -20,5 +20,6 @@ pub fn derive(picture: &Picture) -> Situation {
     let (severity, effect) = effect::of(picture);
     let mut all = causes::independent(&picture.problems).into_iter().map(|alike| Advice::of(picture, &alike));
     let (cause, action) = all.next().map_or((None, None), |it| (Some(it.cause), it.remedy));
-    Situation { severity, effect, cause, action, other_problems: all.map(Advice::sentence).collect() }
+    let experiences = picture.workloads.iter().map(|it| (it.name.clone(), effect::experience(picture, it))).collect();
+    Situation { severity, effect, cause, action, other_problems: all.map(Advice::sentence).collect(), experiences }
 }

@@ -1,5 +1,7 @@
 //! The result of the derivation. Its texts begin in lower case and have no final period, so a view can join them.
 
+use std::collections::BTreeMap;
+
 use serde::Serialize;
 
 /// The state of a cluster in plain words: the effect, one cause, and one action.
@@ -17,6 +19,19 @@ pub struct Situation {
     pub action: Option<Remedy>,
     /// The problems that do not follow from the cause, one sentence each.
     pub other_problems: Vec<String>,
+    /// The effect for each workload, by its name.
+    #[serde(skip)]
+    pub experiences: BTreeMap<String, Experience>,
+}
+
+/// What a client of a workload notices.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Experience {
+    Down,
+    ReadOnly,
+    Unknown,
+    Stopped,
+    Running,
 }
 
 /// How much users are affected, from the least to the most.

@@ -21,8 +21,10 @@ impl ServiceTable<'_> {
     /// `None` if there is no service.
     pub fn render(&self) -> Option<Markup> {
         let outlines = &self.known.overview.services;
-        // A service that is being removed has no outline, and neither has one of rgmanager.
-        let others = self.states().filter(|it| it.state != Some(ServicePhase::NotConfigured)).map(|it| &it.name);
+        // A service of rgmanager has no outline. One that is being removed has no experience either.
+        let is_used =
+            |name: &&ServiceName| self.status.is_some_and(|it| it.situation.experiences.contains_key(name.as_str()));
+        let others = self.states().map(|it| &it.name).filter(is_used);
         let names: Vec<&ServiceName> = outlines.keys().chain(others.filter(|it| !outlines.contains_key(*it))).collect();
         (!names.is_empty()).then(|| {
             html! {
@@ -53,7 +55,7 @@ impl ServiceTable<'_> {
         ];
         html! {
             tr id={ "service-" (name) } {
-                th scope="row" { (name) " " (badge(service_label(service.and_then(|it| it.state)))) }
+                th scope="row" { (name) " " (badge(service_label(self.status, name))) }
                 @for (title, cell) in COLUMNS[1..].iter().zip(cells) { td data-title=(title) { div { (cell) } } }
             }
         }

@@ -72,6 +72,7 @@ fn with_service() -> Status {
     let storage = vec![StorageOutline { volume: status.volumes[0].name.clone(), has_image: true, has_snapshots: true }];
     let outline = ServiceOutline { endpoints: Vec::new(), storage, backups: vec![status.backups[0].name.clone()] };
     status.overview.services.insert(db.name.clone(), outline);
+    status.situation.experiences.insert("db".into(), crate::model::Experience::Running);
     status.overview.clock_lead = Some(3600);
     status.manager = Some(ManagerStatus { services: vec![db], ..ManagerStatus::default() });
     let snapshots =
@@ -123,6 +124,7 @@ fn a_service_has_its_own_free_space_and_times_by_the_clock_of_the_page() {
 fn an_unknown_value_has_the_last_known_one_and_is_never_absent() {
     let mut dark = with_service();
     (dark.volumes[0].image, dark.nodes[0].reachable) = (None, false);
+    dark.situation.experiences.clear();
     dark.manager.as_mut().unwrap().services = vec![service(None)];
     let backup = &mut dark.backups[0];
     (backup.ok, backup.checked, backup.last_backup, backup.verified) = (None, None, None, None);

@@ -20,7 +20,7 @@ pub fn servers(status: &Status) -> Markup {
 pub fn nodes(status: &Status) -> Markup {
     let has_no_node = |service: &&ServiceStatus| !status.nodes.iter().any(|node| runs_on(service, node));
     html! {
-        @for without_node in services(status).filter(has_no_node) { (service(without_node)) }
+        @for without_node in services(status).filter(has_no_node) { (service(status, without_node)) }
         div .nodes { @for each in &status.nodes { (node(status, each)) } }
     }
 }
@@ -53,13 +53,14 @@ fn node(status: &Status, node: &NodeStatus) -> Markup {
                     span { "last switched off by the cluster (fenced): " (moment(at)) }
                 }
             }
-            @for running in services(status).filter(|service| runs_on(service, node)) { (service(running)) }
+            @for running in services(status).filter(|service| runs_on(service, node)) { (service(status, running)) }
         }
     }
 }
 
-fn service(service: &ServiceStatus) -> Markup {
-    let (tone, word) = (service_label(service.state).0, service.state.map_or("unknown", ServicePhase::word));
+fn service(status: &Status, service: &ServiceStatus) -> Markup {
+    let (tone, word) =
+        (service_label(Some(status), &service.name).0, service.state.map_or("unknown", ServicePhase::word));
     html! {
         div .service .(tone) {
             div .spread { span { span .kind { "service " } b { (service.name) } } " " span .state { (word) } }

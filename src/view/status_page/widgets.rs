@@ -7,7 +7,7 @@ use maud::{Markup, Render, html};
 
 use super::ClusterView;
 use super::last_known::VolumeSpace;
-use crate::model::{BackupStatus, MemberPhase, NodeStatus, ServicePhase, ServiceStatus, Status};
+use crate::model::{BackupStatus, Experience, MemberPhase, NodeStatus, ServiceName, ServiceStatus, Status};
 use crate::view::{clean, count};
 
 /// The CSS class that gives an element the colour of its state. The state is always written in words, too.
@@ -96,16 +96,14 @@ pub fn services(status: &Status) -> impl Iterator<Item = &ServiceStatus> {
     status.manager.iter().flat_map(|manager| &manager.services)
 }
 
-/// Whether the service runs. The details have its exact phase.
-pub fn service_label(state: Option<ServicePhase>) -> (Tone, &'static str) {
-    match state {
-        Some(ServicePhase::Started) => (Tone::Good, "running"),
-        Some(ServicePhase::Failed | ServicePhase::Waiting | ServicePhase::Starting) => (Tone::Bad, "down"),
-        Some(ServicePhase::NotConfigured) => (Tone::Paused, "not set up"),
-        Some(state @ (ServicePhase::Stopped | ServicePhase::Stopping | ServicePhase::Frozen)) => {
-            (Tone::Paused, state.word())
-        }
-        None => (Tone::Unknown, "unknown"),
+/// What users of the service notice. The details have its phase in the cluster.
+pub fn service_label(status: Option<&Status>, name: &ServiceName) -> (Tone, &'static str) {
+    match status.and_then(|it| it.situation.experiences.get(name.as_str())) {
+        Some(Experience::Running) => (Tone::Good, "running"),
+        Some(Experience::Down) => (Tone::Bad, "down"),
+        Some(Experience::ReadOnly) => (Tone::Bad, "cannot save"),
+        Some(Experience::Stopped) => (Tone::Paused, "stopped"),
+        Some(Experience::Unknown) | None => (Tone::Unknown, "unknown"),
     }
 }
 
