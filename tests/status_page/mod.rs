@@ -58,9 +58,9 @@ impl Fleet {
         assert!(output.status.success(), "{args}: {}", String::from_utf8_lossy(&output.stderr));
     }
 
-    /// Starts `watch`, and returns the address that it listens at.
-    fn watch(&self, address: &str) -> (BackgroundProcess, String) {
-        let mut command = self.command(&format!("watch --interval 1s --listen {address} --token-file token ."));
+    /// Starts `watch` with an address and further options, and returns the address that it listens at.
+    fn watch(&self, arguments: &str) -> (BackgroundProcess, String) {
+        let mut command = self.command(&format!("watch --interval 1s --listen {arguments} --token-file token ."));
         let watch = BackgroundProcess(command.stderr(File::create(self.file("log")).unwrap()).spawn().unwrap());
         (watch, listening_address(&self.file("log")))
     }

@@ -8,6 +8,9 @@ use super::browser::Browser;
 use super::{Fleet, HOST, TOKEN, check_first_screen, check_layout, copy_command, text_of, wait_for};
 use crate::watch::BackgroundProcess;
 
+/// Otherwise, `watch` would repair some of the faults.
+const DRY_RUN: &str = "--dry-run";
+
 /// The page of a healthy office. The browser ends first.
 struct Office {
     page: Browser,
@@ -20,7 +23,7 @@ impl Office {
     fn open() -> Self {
         let fleet = Fleet::of(&[("bricklayer", include_str!("office.yaml"))]);
         fleet.run("simulate pass 70m");
-        let (watch, address) = fleet.watch("127.0.0.1:0");
+        let (watch, address) = fleet.watch(&format!("127.0.0.1:0 {DRY_RUN}"));
         let mut page = Browser::start(Command::new("sh"), &fleet.file("chromium"), HOST);
         page.open(&format!("http://anyone:{TOKEN}@{address}/clusters/office/"));
         wait_for(&mut page, ".word", "healthy");
@@ -42,7 +45,7 @@ impl Office {
         self.watch = None;
         wait_for(&mut self.page, "title", "not connected");
         self.simulate(meanwhile);
-        self.watch = Some(self.fleet.watch(&self.address).0);
+        self.watch = Some(self.fleet.watch(&format!("{} {DRY_RUN}", self.address)).0);
         wait_for(&mut self.page, "#connection", "Live");
     }
 
@@ -92,11 +95,11 @@ fn a_blackout_shows_one_command_and_the_last_known_values() {
 fn the_outage_of_a_pulled_plug_survives_a_restart_of_watch() {
     let office = &mut Office::open();
     office.simulate(&["unplug node01", "pass 3m"]);
-    wait_for(&mut office.page, "#outages", "was down for");
+    wait_for(&mut office.page, "#outages", "node01 went offline");
     office.expect("pulled-plug", "at risk", "node01");
     let outages = text_of(&mut office.page, "#outages");
     office.restart_watch(&[]);
-    wait_for(&mut office.page, "#outages", "was down for");
+    wait_for(&mut office.page, "#outages", "node01 went offline");
     assert_eq!(text_of(&mut office.page, "#outages"), outages);
 }
 
@@ -109,11 +112,11 @@ fn each_lesser_trouble_has_its_own_cause() {
     office.fleet.run("service enable wiki --yes");
 
     office.change(|world| world.backups.are_unreachable = true);
-    office.simulate(&["pass 25h"]);
+    office.simulate(&["pass 2m"]);
     office.expect("failing-backup", "at risk", "backup");
     wait_for(&mut office.page, "#service-files", "problem");
     office.change(|world| world.backups.are_unreachable = false);
-    office.simulate(&["pass 25h"]);
+    office.simulate(&["pass 2m"]);
     wait_for(&mut office.page, ".word", "healthy");
 
     let store_files = |count| {
@@ -129,5 +132,5 @@ fn each_lesser_trouble_has_its_own_cause() {
     office.change(store_files(0));
 
     office.change(|world| world.unmount(&NodeName::from("node02"), "/data1"));
-    office.expect("failing-disk", "at risk", "node02");
+    office.expect("lost-disk", "at risk", "node02");
 }

@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 
 use super::last_known::VolumeSpace;
-use super::widgets::{Tone, badge, membership, moment, node_label, sentence, service_label, services, usage};
+use super::widgets::{Tone, badge, fold, membership, moment, node_label, sentence, service_label, services, usage};
 use crate::model::{
     BrickStatus, MemberPhase, NodeStatus, ServicePhase, ServiceStatus, Status, VolumePhase, VolumeStatus, human_size,
 };
@@ -64,7 +64,7 @@ fn service(status: &Status, service: &ServiceStatus) -> Markup {
     html! {
         div .service .(tone) {
             div .spread { span { span .kind { "service " } b { (service.name) } } " " span .state { (word) } }
-            @if let Some(reason) = &service.waits_for { p { (sentence(reason)) } }
+            @if let Some(reason) = &service.waits_for { (fold(&format!("wait-{}", service.name), "Why", [reason])) }
             @if let Some(failure) = &service.failure { p { "last failure: " (sentence(failure)) } }
         }
     }

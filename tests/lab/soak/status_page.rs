@@ -88,7 +88,7 @@ fn the_page_alone_leads_through_a_blackout() {
 
     lab.answer("node02", &copy_command(page), "node01").exits(0);
     wait_for(page, "#service-db", "running");
-    wait_for(page, "#outages", "db was down for");
+    wait_for(page, "#outages", "node02 was offline for");
     check_layout(page, "real-recovered", HOST);
     check_first_screen(page, "at risk");
 
@@ -96,5 +96,5 @@ fn the_page_alone_leads_through_a_blackout() {
     wait_for(page, "title", "not connected");
     lab.sh("node02", "systemctl start bricklayer-watch");
     wait_for(page, "#connection", "Live");
-    wait_for(page, "#outages", "db was down for");
+    wait_for(page, "#outages", "node02 was offline for");
 }
