@@ -97,7 +97,7 @@ fn write_absence(page: &mut WrappedText, absence: &Absence, unreachable_nodes: &
 }
 
 /// The cause of a node outage as a suffix for its heading, such as ", stopped cleanly". Empty for a failure.
-pub(super) fn cause_suffix(cause: AbsenceCause) -> &'static str {
+fn cause_suffix(cause: AbsenceCause) -> &'static str {
     match cause {
         AbsenceCause::Failure => "",
         AbsenceCause::FencedOnRequest => ", fenced on request",

@@ -24,6 +24,8 @@ impl Office {
         let fleet = Fleet::of(&[("bricklayer", include_str!("office.yaml"))]);
         fleet.run("simulate pass 70m");
         let (watch, address) = fleet.watch(&format!("127.0.0.1:0 {DRY_RUN}"));
+        // On a busy machine, the first check delays a request for longer than a connection may take.
+        crate::lab::harness::wait_for("the first check", || fleet.file(".bricklayer/office/last-known.json").exists());
         let mut page = Browser::start(Command::new("sh"), &fleet.file("chromium"), HOST);
         page.open(&format!("http://anyone:{TOKEN}@{address}/clusters/office/"));
         wait_for(&mut page, ".word", "healthy");

@@ -5,8 +5,8 @@ use jiff::Timestamp;
 use maud::{Markup, html};
 
 use super::service_table::ServiceTable;
-use super::state::OverallState;
-use super::widgets::{self, Tone, badge, sentence};
+use super::state::{OverallState, Tone};
+use super::widgets::{self, badge, sentence};
 use super::{ClusterView, StatusPage, headline, recent_outages, topology};
 use crate::model::{
     BackupStatus, DrillOutcome, DrillStatus, FailoverStatus, NodeFailure, PlannedStep, Status, StepState, Work,
@@ -16,7 +16,7 @@ use crate::view::{count, drill};
 
 #[must_use]
 pub fn cluster(cluster: &ClusterView<'_>, now: Timestamp) -> StatusPage {
-    let state = OverallState::of(cluster);
+    let state = cluster.state();
     let mut page = StatusPage::new(state, state.word(), cluster.name.as_str(), "../", now);
     page.add("offline", "callout", &offline(cluster));
     page.add("context", "context", &context(cluster));

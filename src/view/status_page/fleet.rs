@@ -9,8 +9,8 @@ use jiff::Timestamp;
 use maud::{Markup, html};
 
 use super::headline::{cause_and_action, situation};
-use super::state::OverallState;
-use super::widgets::{self, Tone, badge, checked, pending, sentence};
+use super::state::{OverallState, Tone};
+use super::widgets::{self, badge, checked, pending, sentence};
 use super::{ClusterView, ShellPlace, StatusPage};
 use crate::model::Status;
 
@@ -24,7 +24,7 @@ pub fn fleet(
     clusters.sort_by_cached_key(|cluster| (Reverse(severity(cluster)), cluster.name));
     let mut groups: BTreeMap<OverallState, Vec<&ClusterView<'_>>> = BTreeMap::new();
     for cluster in &clusters {
-        groups.entry(OverallState::of(cluster)).or_default().push(cluster);
+        groups.entry(cluster.state()).or_default().push(cluster);
     }
     let sizes: Vec<(OverallState, usize)> = groups.iter().map(|(state, group)| (*state, group.len())).collect();
     let headline = headline(&sizes, clusters.len());

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
-use super::widgets::services;
 use crate::model::{BackupName, Overview, ServiceName, ServicePhase, Status, VolumeName, VolumeStatus};
 
 /// The measured difference of two clocks varies by this many seconds. Each new value would send the page again.
@@ -60,7 +59,7 @@ impl LastKnown {
         self.overview = status.overview.clone();
         let lead = status.overview.clock_lead.filter(|it| it.abs_diff(self.clock_lead) > CLOCK_JITTER);
         self.clock_lead = lead.unwrap_or(self.clock_lead);
-        let nodes = services(status).map(|it| {
+        let nodes = status.manager.iter().flat_map(|it| &it.services).map(|it| {
             let node = it.owner.clone().filter(|_| it.state == Some(ServicePhase::Started));
             (&it.name, node.map(|value| Sighting { value, at: now }))
         });

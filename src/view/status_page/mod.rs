@@ -27,7 +27,7 @@ pub use heal_chart::HealCounts;
 pub use last_known::LastKnown;
 
 use super::metrics::{ClusterSample, Reconciles};
-use crate::model::{ClusterName, History, NodeName};
+use crate::model::{ClusterName, History, Impact, NodeName};
 use state::OverallState;
 
 /// The files that every page loads: path, content type and content.
@@ -71,6 +71,17 @@ pub struct ClusterView<'a> {
 impl<'a> ClusterView<'a> {
     fn current(&self) -> Option<&'a ClusterSample> {
         self.observed.filter(|_| !self.is_overdue)
+    }
+
+    fn state(&self) -> OverallState {
+        match self.current().map(|observed| observed.status.situation.severity) {
+            Some(Impact::Down) => OverallState::Down,
+            Some(Impact::AtRisk) => OverallState::AtRisk,
+            Some(Impact::Stopped) => OverallState::Stopped,
+            Some(Impact::Healthy) => OverallState::Healthy,
+            None if self.failure.is_none() && !self.is_overdue => OverallState::NotChecked,
+            Some(Impact::Unknown) | None => OverallState::Unknown,
+        }
     }
 }
 

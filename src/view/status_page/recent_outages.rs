@@ -6,8 +6,8 @@ use jiff::Timestamp;
 use maud::{Markup, html};
 
 use super::widgets::moment;
-use crate::model::{Absence, History, Interruption};
-use crate::view::outage_history::{cause_suffix, downtime, length};
+use crate::model::{Absence, AbsenceCause, History, Interruption};
+use crate::view::outage_history::{downtime, length};
 
 const MAX_OUTAGES: usize = 5;
 
@@ -47,7 +47,11 @@ fn of_node(absence: &Absence) -> Markup {
                 Some(back) => { " was offline for " b .duration { (length(back.duration_since(absence.began_at))) } }
                 None => " went offline",
             }
-            (cause_suffix(absence.cause))
+            @match absence.cause {
+                AbsenceCause::Failure => {}
+                AbsenceCause::FencedOnRequest => ", switched off or declared off on request",
+                AbsenceCause::Stopped => ", stopped cleanly",
+            }
         }
         @for outage in absence.services.iter().chain(&absence.failbacks) { (of_service(outage)) }
     }

@@ -3,7 +3,8 @@
 use maud::{Markup, html};
 
 use super::last_known::{LastKnown, Sighting, VolumeSpace};
-use super::widgets::{self, Tone, age, badge, service_label};
+use super::state::Tone;
+use super::widgets::{self, age, badge, service_label};
 use crate::model::{
     BackupName, Endpoint, ServiceName, ServiceOutline, ServicePhase, ServiceStatus, Status, StorageOutline, human_size,
 };

@@ -1,11 +1,38 @@
 //! The state of a cluster in one word. Each state has a word, a shape and a colour of its own.
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use maud::{Markup, html};
+use maud::{Markup, Render, html};
 
-use super::ClusterView;
-use super::widgets::Tone;
 use crate::model::Impact;
+
+/// The CSS class that gives an element the colour of its state. The state is always written in words, too.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Tone {
+    Good,
+    Warn,
+    Bad,
+    /// Stopped on purpose.
+    Paused,
+    Unknown,
+}
+
+impl Tone {
+    pub fn class(self) -> &'static str {
+        match self {
+            Self::Good => "good",
+            Self::Warn => "warn",
+            Self::Bad => "bad",
+            Self::Paused => "paused",
+            Self::Unknown => "unknown",
+        }
+    }
+}
+
+impl Render for Tone {
+    fn render_to(&self, buffer: &mut String) {
+        buffer.push_str(self.class());
+    }
+}
 
 /// The worst comes first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -20,17 +47,6 @@ pub enum OverallState {
 }
 
 impl OverallState {
-    pub fn of(cluster: &ClusterView<'_>) -> Self {
-        match cluster.current().map(|observed| observed.status.situation.severity) {
-            Some(Impact::Down) => Self::Down,
-            Some(Impact::AtRisk) => Self::AtRisk,
-            Some(Impact::Stopped) => Self::Stopped,
-            Some(Impact::Healthy) => Self::Healthy,
-            None if cluster.failure.is_none() && !cluster.is_overdue => Self::NotChecked,
-            Some(Impact::Unknown) | None => Self::Unknown,
-        }
-    }
-
     pub fn needs_attention(self) -> bool {
         self <= Self::AtRisk
     }

@@ -3,7 +3,8 @@
 use maud::{Markup, html};
 
 use super::last_known::VolumeSpace;
-use super::widgets::{Tone, badge, fold, membership, moment, node_label, sentence, service_label, services, usage};
+use super::state::Tone;
+use super::widgets::{badge, fold, membership, moment, node_label, sentence, service_label, services, usage};
 use crate::model::{
     BrickStatus, MemberPhase, NodeStatus, ServicePhase, ServiceStatus, Status, VolumePhase, VolumeStatus, human_size,
 };

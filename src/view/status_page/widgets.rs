@@ -3,41 +3,13 @@
 use std::path::Path;
 
 use jiff::Timestamp;
-use maud::{Markup, Render, html};
+use maud::{Markup, html};
 
 use super::ClusterView;
 use super::last_known::VolumeSpace;
+use super::state::Tone;
 use crate::model::{BackupStatus, Experience, MemberPhase, NodeStatus, ServiceName, ServiceStatus, Status};
 use crate::view::{clean, count};
-
-/// The CSS class that gives an element the colour of its state. The state is always written in words, too.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Tone {
-    Good,
-    Warn,
-    Bad,
-    /// Stopped on purpose.
-    Paused,
-    Unknown,
-}
-
-impl Tone {
-    pub fn class(self) -> &'static str {
-        match self {
-            Self::Good => "good",
-            Self::Warn => "warn",
-            Self::Bad => "bad",
-            Self::Paused => "paused",
-            Self::Unknown => "unknown",
-        }
-    }
-}
-
-impl Render for Tone {
-    fn render_to(&self, buffer: &mut String) {
-        buffer.push_str(self.class());
-    }
-}
 
 pub fn badge((tone, word): (Tone, &str)) -> Markup {
     html! { span .badge .(tone) { (word) } }
