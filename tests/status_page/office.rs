@@ -25,7 +25,7 @@ impl Office {
         fleet.run("simulate pass 70m");
         let (watch, address) = fleet.watch(&format!("127.0.0.1:0 {DRY_RUN}"));
         // On a busy machine, the first check delays a request for longer than a connection may take.
-        crate::lab::harness::wait_for("the first check", || fleet.file(".bricklayer/office/last-known.json").exists());
+        crate::watch::wait_for("true", || fleet.file(".bricklayer/office/last-known.json").exists().to_string());
         let mut page = Browser::start(Command::new("sh"), &fleet.file("chromium"), HOST);
         page.open(&format!("http://anyone:{TOKEN}@{address}/clusters/office/"));
         wait_for(&mut page, ".word", "healthy");
