@@ -67,6 +67,7 @@ pub use reports::file_history::{FileCopy, FileHistory, FileVersion, PutBackReque
 pub use reports::history::{Absence, AbsenceCause, FenceAttempt, Heal, History, Interruption, Reason};
 pub use reports::import::{ImportReport, ImportResult, ImportedElement, Suggestion};
 pub use reports::outcome::ChangeOutcome;
+pub use reports::overview::{Endpoint, Overview, ServiceOutline, StorageOutline};
 pub use reports::phases::{MemberPhase, ServicePhase, VolumePhase};
 pub use reports::resync::{ResyncPhase, ResyncStatus};
 pub use reports::run::{Done, Failed, Report, RunEvent, Verdict};
@@ -83,7 +84,7 @@ pub use reports::verification::{ReplicaDifference, ReplicaDifferenceKind, Verifi
 pub(crate) use roles::Roles;
 pub use secret_ref::{Concealed, SecretError, SecretForm, SecretRef};
 pub use sentence::{Phrase, Sentence};
-pub use situation::{Fault, Impact, NodeFault, Problem, Remedy, RemedyCommand, Situation};
+pub use situation::{Experience, Fault, Impact, NodeFault, Problem, Remedy, RemedyCommand, Situation};
 pub use size::human_size;
 pub use spelling::{did_you_mean, nearest};
 pub use step::{Blocked, Cause, Hazard, Lane, NodeQuery, Place, Progress, Risk, Run, Step, Wait, Work};

@@ -2,14 +2,26 @@
 
 use maud::{Markup, html};
 
-use super::widgets::{Tone, badge, membership, moment, node_label, sentence, service_label, services};
-use crate::model::{BrickStatus, NodeStatus, ServiceStatus, Status, VolumePhase, VolumeStatus, human_size};
+use super::last_known::VolumeSpace;
+use super::state::Tone;
+use super::widgets::{badge, fold, membership, moment, node_label, sentence, service_label, services, usage};
+use crate::model::{
+    BrickStatus, MemberPhase, NodeStatus, ServicePhase, ServiceStatus, Status, VolumePhase, VolumeStatus, human_size,
+};
 use crate::view::metrics::last_fenced;
+
+/// The nodes in one line, for the first screen.
+pub fn servers(status: &Status) -> Markup {
+    html! {
+        h2 { "Servers" }
+        @for node in &status.nodes { span { b { (node.name) } " " (badge(node_label(status, node))) } }
+    }
+}
 
 pub fn nodes(status: &Status) -> Markup {
     let has_no_node = |service: &&ServiceStatus| !status.nodes.iter().any(|node| runs_on(service, node));
     html! {
-        @for without_node in services(status).filter(has_no_node) { (service(without_node)) }
+        @for without_node in services(status).filter(has_no_node) { (service(status, without_node)) }
         div .nodes { @for each in &status.nodes { (node(status, each)) } }
     }
 }
@@ -30,24 +42,30 @@ fn node(status: &Status, node: &NodeStatus) -> Markup {
                 (badge((tone, word)))
             }
             p .facts {
-                @if let Some(state) = membership(status, node).filter(|state| state.word() != word) { span { (state) } }
+                @if let Some(state) = membership(status, node).filter(|state| state.word() != word) {
+                    span {
+                        @if state == MemberPhase::ToBeFenced { "to be switched off by the cluster (fenced)" }
+                        @else { (state) }
+                    }
+                }
                 @if let Some(os) = &node.os { span { (os) } }
-                @if is_dc { abbr title="designated controller" { "DC" } }
+                @if is_dc { span { "coordinates the cluster (DC)" } }
                 @if let Some(at) = manager.and_then(|manager| last_fenced(manager, node.name.as_str())) {
-                    span { "fenced " (moment(at)) }
+                    span { "last switched off by the cluster (fenced): " (moment(at)) }
                 }
             }
-            @for running in services(status).filter(|service| runs_on(service, node)) { (service(running)) }
+            @for running in services(status).filter(|service| runs_on(service, node)) { (service(status, running)) }
         }
     }
 }
 
-fn service(service: &ServiceStatus) -> Markup {
-    let (tone, word) = service_label(service);
+fn service(status: &Status, service: &ServiceStatus) -> Markup {
+    let (tone, word) =
+        (service_label(Some(status), &service.name).0, service.state.map_or("unknown", ServicePhase::word));
     html! {
         div .service .(tone) {
             div .spread { span { span .kind { "service " } b { (service.name) } } " " span .state { (word) } }
-            @if let Some(reason) = &service.waits_for { p { (sentence(reason)) } }
+            @if let Some(reason) = &service.waits_for { (fold(&format!("wait-{}", service.name), "Why", [reason])) }
             @if let Some(failure) = &service.failure { p { "last failure: " (sentence(failure)) } }
         }
     }
@@ -63,7 +81,7 @@ pub fn volume(status: &Status, volume: &VolumeStatus, heal_chart: &Markup) -> Ma
         div .title {
             h3 { span .kind { "volume " } (volume.name) span .kind { ", " (volume.shape) } }
             @if let Some(entries @ 1..) = volume.split_brain {
-                (badge((Tone::Bad, &format!("{entries} in split-brain"))))
+                (badge((Tone::Bad, &format!("{entries} with conflicting copies (split-brain)"))))
             }
             (badge((tone, &word.to_lowercase())))
         }
@@ -85,12 +103,10 @@ fn brick(brick: &BrickStatus) -> Markup {
             p { b { (brick.node) } " " span .state { (word) } }
             small { (brick.path) }
             @if let (Some(free), Some(size @ 1..)) = (brick.free, brick.size) {
-                svg .usage aria-hidden="true" {
-                    rect width={ (u128::from(size.saturating_sub(free)) * 100 / u128::from(size)) "%" } height="100%" {}
-                }
-                small { (human_size(free)) " of " (human_size(size)) " free" }
+                (usage(VolumeSpace { free, size }))
+                small { "server's disk: " (human_size(free)) " of " (human_size(size)) " free" }
             }
-            @if let Some(entries @ 1..) = brick.pending { small .state .warn { (entries) " to heal from here" } }
+            @if let Some(entries @ 1..) = brick.pending { small .state .warn { (entries) " to copy from here" } }
         }
     }
 }
