@@ -90,7 +90,7 @@ volumes:
 mounts: {www: {volume: www, path: /srv/www, image: false}}
 fenceDevices:
   ipmi:
-    agent: fence_ipmilan
+    agent: fence_apc
     options: {ip: 192.168.8.1, username: root}
     secrets: {password: {file: missing.key}}
     plugs: {web1: vm01, web2: vm02, arb1: vm03}

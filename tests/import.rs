@@ -112,7 +112,10 @@ fn an_imported_cluster_without_fencing_is_refused_before_the_first_step() {
     let without_services: Vec<&str> = unfenced.lines().filter(|line| !line.contains("<rm>")).collect();
     for text in [&unfenced, &without_services.join("\n")] {
         let printed = import_and_apply(text, 3);
-        assert!(printed.contains("hint: add `fenceDevices:`") && !printed.contains("done"), "{printed}");
+        assert!(
+            printed.contains("hint: add `smartPlugs`, a `witness` or `fenceDevices`") && !printed.contains("done"),
+            "{printed}"
+        );
     }
 }
 

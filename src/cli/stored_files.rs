@@ -69,7 +69,7 @@ impl Checkout {
                 files.push((folder.join(secret.stored_path()), text.into()));
             }
         }
-        let sources = spec.compose_files();
+        let sources = spec.source_files();
         files.extend(
             sources
                 .iter()
@@ -78,7 +78,7 @@ impl Checkout {
         );
         files.push((file.to_owned(), spec.written.0.whole().into()));
         let local = spec::in_folder("", spec.written.0.whole().into(), SpecFolder::of(file)).spec;
-        let local = local.map(|it| it.compose_files()).unwrap_or_default();
+        let local = local.map(|it| it.source_files()).unwrap_or_default();
         let other_mode = local.keys().filter(|it| is_executable(&local, it) != is_executable(&sources, it));
         let other_mode: BTreeSet<PathBuf> = other_mode.map(|it| folder.join(it)).collect();
         files.retain(|(path, bytes)| fs::read(path).ok().as_ref() != Some(bytes) || other_mode.contains(path));
@@ -105,7 +105,7 @@ impl Checkout {
         let folder = self.file.with_file_name("");
         let sentence =
             |it| Some(format!("{} takes the place of the {it}", folder.join(stand_in(it, &folder)?).display()));
-        let copies = self.spec.compose_files().into_keys().filter(|it| it.starts_with(KEPT_SECRETS));
+        let copies = self.spec.source_files().into_keys().filter(|it| it.starts_with(KEPT_SECRETS));
         let copies = copies.map(|it| folder.join(it.iter().take(2).collect::<PathBuf>()));
         let copies = copies.map(|it| format!("{} takes the place of the folder of a Compose file", it.display()));
         desired::secrets(&self.spec).into_iter().filter_map(|it| sentence(it.reference)).chain(copies).collect()
@@ -115,7 +115,7 @@ impl Checkout {
     pub(super) fn write(&self) -> Result<Vec<PathBuf>, CliError> {
         let failed = |path: &Path, error| CliError::new(format!("cannot write {}: {error}", path.display()));
         let moved = self.surplus.iter().map(|path| move_aside(path).map_err(|error| failed(path, error)));
-        let (folder, sources) = (self.file.with_file_name(""), self.spec.compose_files());
+        let (folder, sources) = (self.file.with_file_name(""), self.spec.source_files());
         let mode = |path: &Path| match path.strip_prefix(&folder) {
             _ if path == self.file => 0o644,
             Ok(stored) if is_executable(&sources, stored) => 0o700,

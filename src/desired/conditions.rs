@@ -132,3 +132,8 @@ pub(crate) fn bans_placed(node: &NodeName) -> Condition {
 pub(crate) fn image_ready(volume: &VolumeName) -> Condition {
     crate::model::Subject::new(crate::model::SubjectKind::Image, volume).is(SubjectState::Ready)
 }
+
+/// All nodes can use the fence device with this id in Pacemaker.
+pub(crate) fn fence_device_ready(id: &str) -> Condition {
+    Subject::new(SubjectKind::FenceDevice, id).is(SubjectState::Ready)
+}

@@ -12,12 +12,14 @@ use crate::tools::gluster_options;
 use crate::tools::gluster_options::special::{TLS, TLS_FILES};
 
 impl Spec {
-    /// The files that its Compose applications were read from.
-    pub(crate) fn compose_files(&self) -> FileContents {
+    /// The files that its Compose applications and its fence agents were read from.
+    pub(crate) fn source_files(&self) -> FileContents {
         let resources = self.services.values().flat_map(|service| &service.resources);
         let all =
             resources.filter_map(|it| if let Resource::Compose(it) = it { Some(&it.application.0) } else { None });
-        all.flat_map(|it| it.sources.clone()).collect()
+        let devices = self.fence_devices.values();
+        let agents = devices.filter_map(|it| Some((it.program_file()?, it.program_text.as_ref()?.as_bytes().into())));
+        all.flat_map(|it| it.sources.clone()).chain(agents).collect()
     }
 
     /// The service that chooses the node of `name`: the end of its chain of `with`.

@@ -7,6 +7,7 @@ pub(crate) mod brick_mounts;
 pub(crate) mod conditions;
 pub(crate) mod corosync_conf;
 pub(crate) mod database;
+pub(crate) mod fence_choices;
 pub(crate) mod fence_coverage;
 pub(crate) mod fence_ids;
 pub(crate) mod format;
@@ -55,7 +56,7 @@ pub use sections::controls::ControlsSpec;
 pub use sections::corosync::{Algorithm, Corosync, QuorumDevice, Start, Tls};
 pub use sections::exceptions::{Exception, Exceptions};
 pub use sections::failover_domains::FailoverDomain;
-pub use sections::fencing::{FenceDevice, FenceLevels, Fencing};
+pub use sections::fencing::{FenceDevice, FenceLevels, Fencing, SmartPlugs};
 pub use sections::hosts::Hosts;
 pub use sections::mounts::{Mount, MountState};
 pub use sections::nodes::{Addresses, NetworkAddress, Node};
@@ -136,6 +137,10 @@ pub struct Spec {
     #[serde(default)]
     #[schemars(with = "BTreeMap<MountName, OrAbsent<Mount>>")]
     pub mounts: BTreeMap<MountName, Mount>,
+    /// Fencing by a smart plug for each node.
+    #[serde(default, skip_serializing)]
+    #[schemars(with = "Option<OrAbsent<SmartPlugs>>")]
+    pub(crate) smart_plugs: Option<SmartPlugs>,
     /// The fence devices, by name. They switch off lost nodes, so that other nodes can safely take over their services.
     #[serde(default)]
     #[schemars(with = "BTreeMap<FenceDeviceName, OrAbsent<FenceDevice>>")]
@@ -206,6 +211,7 @@ impl Spec {
             mounts: BTreeMap::new(),
             corosync: None,
             quorum_device: None,
+            smart_plugs: None,
             fence_devices: BTreeMap::new(),
             fence_levels: BTreeMap::new(),
             watchdog: None,
@@ -241,6 +247,7 @@ impl Spec {
             mounts: reader.objects("mounts", None),
             corosync: reader.optional("corosync"),
             quorum_device: reader.optional("quorumDevice"),
+            smart_plugs: reader.optional("smartPlugs"),
             fence_devices: reader.objects("fenceDevices", None),
             fence_levels: reader.objects("fenceLevels", None),
             watchdog: reader.optional("watchdog"),

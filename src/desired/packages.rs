@@ -138,8 +138,10 @@ fn pacemaker_needed(spec: &Spec, node: &NodeFacts) -> Vec<&'static str> {
         return Vec::new();
     }
     let debian = (node.family == Family::Debian).then_some("pacemaker-cli-utils");
-    let agents =
-        spec.fence_devices.values().map(|device| catalog::package(device.agent.as_str(), node.family, &node.os));
+    let agents = spec.fence_devices.values().map(|device| match device.program {
+        Some(_) => catalog::library(node.family, &node.os),
+        None => catalog::package(device.agent.as_str(), node.family, &node.os),
+    });
     pacemaker_common(spec)
         .chain(debian.into_iter().chain(resource_agents(node).iter().copied()).filter(|_| spec.has_manager()))
         .chain(agents)

@@ -161,7 +161,7 @@ impl SavedSpec {
 /// secrets are never read back from the CIB, because they name files on the operator's machine, and every node can
 /// change the CIB.
 fn without_secrets(name: &FenceDeviceName, device: &FenceDevice) -> FenceDevice {
-    let mut device = device.clone();
+    let mut device = FenceDevice { program: None, program_text: None, ..device.clone() };
     let secrets = std::mem::take(&mut device.secrets);
     device.options.extend(secrets.keys().map(|option| agent_secrets::fence_option(name, option)));
     device

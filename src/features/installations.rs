@@ -6,9 +6,9 @@
 use std::sync::LazyLock;
 
 use super::{
-    backups, containers, controls, dependencies, directories, file_history, images, lockstep, mariadb, nfs, notify,
-    package_scratch, postgresql, program_files, proxy, rehearsal, removed_services, samba, supervisor, tls, verify,
-    watchdog,
+    backups, containers, controls, dependencies, directories, fence_agents, file_history, images, lockstep, mariadb,
+    nfs, notify, package_scratch, postgresql, program_files, proxy, rehearsal, removed_services, samba, supervisor,
+    tls, verify, watchdog,
 };
 use crate::drill;
 use crate::tools::corosync::join_unit;
@@ -55,6 +55,7 @@ const ALL: &[Installation] = &[
     notify::program::INSTALLATION,
     controls::program::WATCH,
     controls::program::INSTALLATION,
+    fence_agents::INSTALLATION,
     tls::program::INSTALLATION,
     watchdog::INSTALLATION,
     drill::INSTALLATION,

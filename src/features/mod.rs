@@ -15,6 +15,7 @@ pub(crate) mod controls;
 pub(crate) mod database_storage;
 mod dependencies;
 mod directories;
+mod fence_agents;
 pub(crate) mod file_history;
 pub mod images;
 pub(crate) mod installations;
@@ -70,6 +71,7 @@ use containers::Containers;
 use controls::Controls;
 use database_storage::DatabaseStorage;
 use directories::Directories;
+use fence_agents::{OwnAgents, PlugAgent};
 use file_history::FileHistories;
 use images::Images;
 use ipv6::Ipv6;
@@ -153,6 +155,8 @@ impl Roles for SpecRoles {
             &Dependencies,
             &VolumeAccess,
             &Encryption,
+            &OwnAgents,
+            &PlugAgent,
             &Watchdogs,
             &Backups,
             &Verifications,
@@ -199,6 +203,7 @@ impl Roles for StateRoles {
             &HealthChecks,
             &Dependencies,
             &Rehearsals,
+            &PlugAgent,
         ],
         node_obstacles: &[
             database::misfit,
@@ -237,6 +242,8 @@ impl Roles for PlanRoles {
             &NfsServers,
             &MariadbServers,
             &OcfAgents,
+            &OwnAgents,
+            &PlugAgent,
             &Ipv6,
             &Encryption,
             &Watchdogs,
@@ -289,6 +296,7 @@ impl Roles for PlanRoles {
             &FilesOfPrograms,
             &Dependencies,
         ],
+        fence_requirements: fence_agents::requirements,
         glusterd_awaits_restart: ipv6::planner::awaits_restart,
         is_own_file: installations::is_own_file,
         leftovers: &[postgresql::leftovers],

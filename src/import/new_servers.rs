@@ -9,7 +9,7 @@ use std::net::Ipv4Addr;
 use serde_json::json;
 
 use crate::desired::sections::images::ImageSize;
-use crate::desired::{Cidr, SshSpec};
+use crate::desired::{Cidr, SshSpec, fence_choices};
 use crate::model::{NodeName, Query};
 use crate::spec::templates::{ClientNetwork, Surroundings};
 use crate::tools::node::server::{self, FreeSpace, ServerFacts};
@@ -197,21 +197,31 @@ impl SpecStart {
                 password,
                 format!("plugs: {{{}}} # the names of the machines there", for_each(&|at| names[at].clone())),
             );
-            let hint =
-                "fill in its `ip` and `username` below `fenceDevices`; a cloud has its own `agent`, such as fence_aws";
+            let (other, line) = fence_choices::without_device(names.len());
+            let hint = format!(
+                "fill in its `ip` and `username` below `fenceDevices`; a cloud has its own `agent`, such as fence_aws. \
+                 Without a login there, use {other}: replace that section with `{line}`"
+            );
             self.ask("no fence device is known; for virtual machines, that is their hypervisor", hint);
         } else {
-            (name, agent, options) = ("pdu", "fence_apc_snmp # the agent for your device", "{ip: } # its address");
-            secret = "community: {file: ./pdu.community}";
-            targets = format!("plugs: {{{}}} # the outlets of the servers", for_each(&|at| format!("\"{}\"", at + 1)));
-            let hint = "get a power switch with a network port, and fill in its `ip` below `fenceDevices`; \
-                        with three servers, `watchdog: {}` can replace that section";
-            self.ask("found no fence device; a safe failover needs one, to switch a lost server off", hint);
+            return self.offer_choices(names);
         }
         _ = write!(
             self.text,
             "fenceDevices:\n  {name}:\n    agent: {agent}\n    options: {options}\n    secrets: {{{secret}}}\n    {targets}\n"
         );
+    }
+
+    /// The spec stays without fencing, so `validate` offers the same choices.
+    fn offer_choices(&mut self, names: &[String]) {
+        let names: Vec<&str> = names.iter().map(String::as_str).collect();
+        self.text += "# Choose how a lost server is stopped: remove the `# ` before the lines of one choice.\n";
+        for (title, lines) in fence_choices::all(&names) {
+            _ = writeln!(self.text, "## With {title}:\n# {}", lines.replace('\n', "\n# "));
+        }
+        let without_device = if names.len() > 2 { "their watchdogs" } else { "a third small computer" };
+        let hint = format!("choose smart plugs, {without_device} or a power switch; the spec has the lines for each");
+        self.ask("found no fence device; a safe failover needs a way to stop a lost server", hint);
     }
 }
 
@@ -274,6 +284,21 @@ mod tests {
         );
         let (text, tasks) = start("name\tfs#\nfilesystem\t5000000000 rw /data\n");
         assert!(tasks.contains("found no fence device"), "{tasks}");
-        assert!(!is_valid(&text) && is_valid(&text.replace("{ip: }", "{ip: pdu}")), "{text}");
+        let codes: Vec<_> =
+            spec::from_bytes("c.yaml", text.clone().into()).findings.into_iter().map(|it| it.finding.code).collect();
+        assert_eq!((codes, templates::secret_files(&text).count()), (vec!["no-fencing"], 2), "{text}");
+        for choice in text.split("\n## With ").skip(1) {
+            let lines = choice.lines().skip(1).map_while(|line| line.strip_prefix("# "));
+            let lines = lines.collect::<Vec<_>>().join("\n").replace("ADDRESS", "10.0.5.2");
+            assert_eq!(
+                spec::from_bytes("c.yaml", format!("{text}{lines}\n").into())
+                    .findings
+                    .iter()
+                    .filter(|it| it.finding.code != "controller-only")
+                    .count(),
+                0,
+                "{text}{lines}"
+            );
+        }
     }
 }

@@ -24,7 +24,7 @@ impl Planner for Secrets {
 
 /// The conditions that every secret is where the fence agents read it, on each node that answers. An unreachable node
 /// gets its secrets when it is back. Until then it must not block changes on the others.
-pub(super) fn secrets_in_place(cx: &PlanContext<'_>) -> Vec<Condition> {
+pub(crate) fn secrets_in_place(cx: &PlanContext<'_>) -> Vec<Condition> {
     let answering: Vec<&NodeName> = cx.spec.nodes.keys().filter(|node| cx.answers(node)).collect();
     let on_nodes =
         |(path, _): (String, _)| answering.iter().map(move |node| subject(&path, node).is(SubjectState::Placed));

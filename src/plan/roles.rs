@@ -33,6 +33,8 @@ pub(crate) struct PlanRoles {
     pub(crate) node_checks: &'static [&'static dyn NodeCheck],
     pub(crate) install_order: &'static [&'static dyn InstallOrder],
     pub(crate) service_requirements: &'static [&'static dyn ServiceRequirements],
+    /// What must hold before Pacemaker gets the fence devices.
+    pub(crate) fence_requirements: fn(&PlanContext<'_>) -> Vec<Condition>,
     /// Whether glusterd on a node refuses connections until a planned restart.
     pub(crate) glusterd_awaits_restart: fn(&PlanContext<'_>, &NodeName) -> bool,
     /// Whether a path on a node is a file of bricklayer itself, and has no settings from the spec.

@@ -11,6 +11,7 @@
 mod characters;
 mod compose;
 mod explain;
+mod fence_programs;
 mod folder;
 pub(crate) mod history;
 mod image_variables;
@@ -131,10 +132,10 @@ pub fn cluster_name(bytes: &[u8]) -> Option<ClusterName> {
     yaml_deserializer::read(map.get("cluster")?).ok()
 }
 
-/// False if the spec cannot depend on a Compose file.
+/// False if the spec cannot depend on a Compose file or a fence agent.
 #[must_use]
-pub fn may_name_compose(bytes: &[u8]) -> bool {
-    input::decode(bytes, InputKind::Spec).is_ok_and(|text| text.contains("compose"))
+pub fn may_name_files(bytes: &[u8]) -> bool {
+    input::decode(bytes, InputKind::Spec).is_ok_and(|text| text.contains("compose") || text.contains("program"))
 }
 
 fn unreadable(path: &Path, source: io::Error) -> LoadError {
@@ -188,6 +189,7 @@ fn from_text(text: &str, folder: SpecFolder<'_>) -> (Option<Spec>, Vec<Located>)
                 parsed.invalid.extend(expansion.invalid);
                 parsed.spec.absent.storage = expansion.removed_storage;
                 findings.extend(compose::read_all(&mut parsed.spec, &mut root, folder));
+                findings.extend(fence_programs::read_all(&mut parsed.spec, &root, folder));
                 findings.extend(validation::check(&mut parsed, &root));
                 parsed.spec.written = WrittenText(SpecText::new(text, transport).into(), expansion.long_forms.into());
                 spec = parsed.invalid.is_empty().then_some(parsed.spec);

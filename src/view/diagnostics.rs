@@ -75,9 +75,14 @@ fn without_c1(text: &str) -> String {
     text.replace(is_c1, "\u{b7}")
 }
 
-/// Wraps `text` at `width`. Words that are longer stay whole.
+/// Wraps each line of `text` at `width`. An indented line is to be copied, so it stays as it is.
 fn wrapped(text: &str, width: usize) -> String {
-    let text = without_c1(text);
+    let line = |line: &str| if line.starts_with(' ') { line.to_owned() } else { wrapped_line(line, width) };
+    without_c1(text).split('\n').map(line).collect::<Vec<_>>().join("\n")
+}
+
+/// Words that are longer than `width` stay whole.
+fn wrapped_line(text: &str, width: usize) -> String {
     let mut wrapped = String::new();
     let mut column = 0;
     for word in text.split(' ') {

@@ -222,7 +222,7 @@ fn is_error(located: &Located) -> bool {
 
 /// Formats a finding as one line: `12:3: message (hint)`.
 fn one_line(Located { at, finding }: &Located) -> String {
-    let hint = finding.hint.as_ref().map(|hint| format!(" ({hint})")).unwrap_or_default();
+    let hint = finding.hint.as_ref().map(|hint| format!(" ({})", hint.replace('\n', " "))).unwrap_or_default();
     let file = at.file.as_ref().map(|file| format!(" {}:", file.0.name)).unwrap_or_default();
     format!("{file}{}:{}: {}{hint}", at.line, at.column, finding.message)
 }
@@ -232,10 +232,10 @@ fn read_bytes(path: &Path) -> Result<FileContent, String> {
         LoadError::Unreadable { path: _, source } => source.to_string(),
         LoadError::NotFound(_) => "it does not exist".to_owned(),
     })?;
-    let names_compose = spec::may_name_compose(&bytes);
-    let loaded = names_compose.then(|| spec::in_folder("", bytes.clone(), SpecFolder::of(path)));
+    let names_files = spec::may_name_files(&bytes);
+    let loaded = names_files.then(|| spec::in_folder("", bytes.clone(), SpecFolder::of(path)));
     let applications =
-        loaded.map(|it| (Concealed(it.spec.as_ref().map(Spec::compose_files).unwrap_or_default()), it.findings));
+        loaded.map(|it| (Concealed(it.spec.as_ref().map(Spec::source_files).unwrap_or_default()), it.findings));
     Ok(FileContent { bytes, applications })
 }
 

@@ -1,6 +1,7 @@
 //! Runs programs on simulated machines: maps the name of each program to its fake, and adds its run time.
 
 use crate::corosync::{self, authkey, qdevice};
+use crate::fencing::smart_plugs;
 use crate::fencing::{devices, sbd_script, stonith_admin};
 use crate::gluster::cli::{self, peers};
 use crate::gluster::{self, brick_queries, brick_setup};
@@ -115,6 +116,7 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         verify::PROGRAM if world.nodes[node].files.contains_key(name) => verify::program,
         image::PROGRAM if world.nodes[node].files.contains_key(name) => image::jobs::start,
         image::history::PROGRAM if world.nodes[node].files.contains_key(name) => image::history::run,
+        smart_plugs::PROGRAM if world.nodes[node].files.contains_key(name) => smart_plugs::prepare,
         notify::PROGRAM if world.nodes[node].files.contains_key(name) => notify::test,
         rehearsal::PROGRAM if world.nodes[node].files.contains_key(name) => rehearsal::run,
         "query-image" => image::scripts::query,

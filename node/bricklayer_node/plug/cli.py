@@ -1,4 +1,4 @@
-"""`plug prepare` proves which plug powers this node. `plug fence` is the fence agent, with options on standard input."""
+"""`plug prepare` proves which plug powers this node. `plug fence` is the fence agent."""
 
 from __future__ import annotations
 

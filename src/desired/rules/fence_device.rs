@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use super::fence_options::check_fence_options;
+use super::fence_options::{check_demands, check_fence_options};
 use super::nodes::NodesByAddress;
 use super::{agent_options, nodes};
 use crate::desired::timing::{self, Seconds};
@@ -29,7 +29,7 @@ pub(super) fn check(
 ) {
     let path = &SpecPath::of(["fenceDevices"]).at(name);
     let earlier = findings.0.len();
-    check_agent(device.agent.as_str(), path.at("agent"), findings);
+    check_agent(device, path.at("agent"), findings);
     check_options(spec, device, &device.options, &path.at("options"), findings);
     check_secrets(device, path, findings);
     match (device.plugs.is_empty(), device.per_node.is_empty()) {
@@ -56,6 +56,7 @@ pub(super) fn check(
     if let Some(metadata) = catalog::metadata(device.agent.as_str()) {
         let mut of_agent = Findings::default();
         check_fence_options(name, device, &metadata, &mut of_agent);
+        check_demands(spec, (device, path), &metadata, &mut of_agent);
         // An invalid option is reported only once.
         let reported: BTreeSet<&SpecPath> = findings.0[earlier..].iter().map(|finding| &finding.path).collect();
         of_agent.0.retain(|finding| !reported.contains(&finding.path));
@@ -64,12 +65,17 @@ pub(super) fn check(
 }
 
 /// Rejects an agent name that does not start with `fence_`, and warns about an unknown fence agent.
-fn check_agent(agent: &str, path: SpecPath, findings: &mut Findings) {
+fn check_agent(device: &FenceDevice, path: SpecPath, findings: &mut Findings) {
+    let agent = device.agent.as_str();
     let is_word = |rest: &str| !rest.is_empty() && rest.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_');
     if agent.strip_prefix("fence_").is_some_and(is_word) {
-        if !catalog::names().any(|known| known == agent) {
-            let hint =
-                findings.did_you_mean(agent, catalog::names(), "`ls /usr/sbin/fence_*` on a node lists all agents");
+        if !catalog::is_known(agent) && device.program.is_none() {
+            let hint = if agent.contains("shelly") || agent.contains("tasmota") {
+                "replace this device with `smartPlugs`; `bricklayer explain smartPlugs` shows its lines".to_owned()
+            } else {
+                let own = format!("put it beside the spec, and add `program: ./{agent}`");
+                findings.did_you_mean(agent, catalog::names(), own)
+            };
             findings.warn(path, "unknown-fence-agent", format!("Debian 12 and 13 have no fence agent `{agent}`"), hint);
         }
         return;

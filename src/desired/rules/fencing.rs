@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{fence_device, nodes};
-use crate::desired::{Exception, FenceDevice, Spec, fence_coverage, timing};
+use crate::desired::{Exception, FenceDevice, Spec, fence_choices, fence_coverage, timing};
 use crate::model::{FenceDeviceName, Findings, NodeName, SpecPath};
 use crate::tools::fencing::self_fencing;
 use crate::tools::pacemaker::MAX_LEVELS;
@@ -21,7 +21,11 @@ pub(super) fn check(spec: &Spec, findings: &mut Findings) {
     let fenced: BTreeSet<&NodeName> = spec.fence_devices.values().flat_map(FenceDevice::targets).collect();
     for node in spec.nodes.keys().filter(|node| !fenced.contains(node) && spec.watchdog.is_none()) {
         let message = format!("no fence device can fence {node}, so its services stay down if it fails");
-        let hint = format!("add {node} to `plugs` or `perNode` of a fence device");
+        let hint = if spec.fence_devices.values().all(FenceDevice::is_smart_plug) {
+            format!("add the address of the smart plug of {node}")
+        } else {
+            format!("add {node} to `plugs` or `perNode` of a fence device")
+        };
         findings.error(SpecPath::of(["fenceDevices"]), "unfenced-node", message, hint);
     }
     check_coverage(spec, findings);
@@ -76,21 +80,28 @@ fn check_none(spec: &Spec, findings: &mut Findings) {
     }
 }
 
+/// One error stands for all services, and for all else that needs fencing.
 fn report_unfenced_services(spec: &Spec, findings: &mut Findings) {
-    let hint = "add `fenceDevices:`, or `fencing: {none: \"the reason\"}` if its data may be lost";
-    for (name, service) in spec.present_services() {
-        let message = match service.volumes(spec).next() {
-            Some((volume, _)) => format!(
-                "without fencing, an unreachable node can still write to volume {volume} while another node takes over \
-                 service {name}"
-            ),
-            None if spec.exceptions.contains_key(&Exception::NoFencing) => {
-                format!("the spec has no fence devices, so service {name} depends on the fencing that the cluster has")
-            }
-            None => format!("Pacemaker does not start service {name} without fencing"),
-        };
-        findings.error(SpecPath::of(["services"]).at(name), "no-fencing", message, hint);
-    }
+    let with_volume = spec.present_services().find(|(_, service)| service.volumes(spec).next().is_some());
+    let Some((name, service)) = with_volume.or_else(|| spec.present_services().next()) else { return };
+    let message = match service.volumes(spec).next() {
+        Some((volume, _)) => format!(
+            "without fencing, an unreachable node can still write to volume {volume} while another node takes over \
+             service {name}"
+        ),
+        None if spec.exceptions.contains_key(&Exception::NoFencing) => {
+            format!("the spec has no fence devices, so service {name} depends on the fencing that the cluster has")
+        }
+        None => format!("Pacemaker does not start service {name} without fencing"),
+    };
+    let is_required =
+        spec.mounts.values().any(|it| it.image.is_some()) || spec.volumes.values().any(|it| it.lockstep == Some(true));
+    let hint = if fence_choices::is_open(spec) {
+        fence_choices::hint(spec, !is_required)
+    } else {
+        fence_choices::IN_ONE_LINE.to_owned()
+    };
+    findings.error(SpecPath::of(["services"]).at(name), "no-fencing", message, hint);
 }
 
 fn check_levels(spec: &Spec, findings: &mut Findings) {

@@ -141,5 +141,5 @@ pub(crate) fn latest<'v>(
 
 pub(super) fn content(spec: &Spec) -> Arc<SpecContent> {
     let secrets = desired::secrets(spec).into_iter().map(|it| it.reference.clone()).collect();
-    Arc::new(SpecContent { text: Arc::clone(&spec.written.0), secrets, files: Concealed(spec.compose_files()) })
+    Arc::new(SpecContent { text: Arc::clone(&spec.written.0), secrets, files: Concealed(spec.source_files()) })
 }

@@ -97,7 +97,7 @@ impl ClusterControls<'_> {
         }
         if let Some(files) = self.files(name, false) {
             let changes = changed_lines(files.spec(), &cx.spec.written.0.whole());
-            let others = if cx.spec.compose_files().is_empty() { "secrets" } else { "Compose files or secrets" };
+            let others = if cx.spec.source_files().is_empty() { "secrets" } else { "Compose files or secrets" };
             step.why.extend(changes.is_empty().then(|| Difference::changed(others, "stored", "those of this copy")));
             step.why.extend(changes);
         }

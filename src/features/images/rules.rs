@@ -1,5 +1,6 @@
 //! Checks that a mount and its volume can have an image.
 
+use crate::desired::fence_choices;
 use crate::desired::{Mount, MountState, Resource, Spec, Volume};
 use crate::features::lockstep::defaults::why_not_by_default;
 use crate::model::{Findings, MountName, SpecPath};
@@ -63,6 +64,8 @@ fn unsuitable(spec: &Spec, mount: &Mount, volume: &Volume) -> Option<(String, St
         return Some((message, "use a volume with `replica: 2` or `replica: 3`, and as many bricks".to_owned()));
     }
     let is_used = spec.present_services().any(|(_, service)| service.volumes(spec).any(|(used, _)| used == name));
+    // The next two errors would follow from `no-fencing`.
+    let is_used = is_used && !fence_choices::is_open(spec);
     if volume.replica == Some(2) && volume.lockstep != Some(true) && is_used {
         let reason = volume.lockstep.map(|_| "the volume has `lockstep: false`".to_owned());
         if let Some(reason) = reason.or_else(|| why_not_by_default(spec, name, volume)) {
@@ -70,14 +73,14 @@ fn unsuitable(spec: &Spec, mount: &Mount, volume: &Volume) -> Option<(String, St
             let hint = if spec.has_fencing() && spec.fencing.is_none() {
                 "change that, add an arbiter, or write `image: false`"
             } else {
-                "add `fenceDevices` for both nodes, and leave out `fencing`"
+                fence_choices::REQUIRED
             };
             return Some((message, hint.to_owned()));
         }
     }
     if is_used && !spec.has_fencing() {
         let message = "an image needs fencing, because a second node that mounts it destroys it".to_owned();
-        return Some((message, "add `fenceDevices` or `watchdog`, or write `image: false`".to_owned()));
+        return Some((message, format!("{}; or write `image: false`", fence_choices::REQUIRED)));
     }
     if volume.replica == Some(3) && volume.may_diverge() {
         let message =

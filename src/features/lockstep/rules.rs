@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::program::OPTIONS;
+use crate::desired::fence_choices;
 use crate::desired::{HealGate, Mount, MountState, Profile, Resource, Spec, Volume, lockstep};
 use crate::model::{Findings, MountName, NodeName, ServiceName, SpecPath, VolumeName};
 use crate::tools::gluster_options;
@@ -70,9 +71,9 @@ fn check_bricks(volume: &Volume, path: &SpecPath, findings: &mut Findings) {
 }
 
 fn check_fencing(spec: &Spec, path: &SpecPath, findings: &mut Findings) {
-    if !spec.has_fencing() || spec.fencing.is_some() {
+    if (!spec.has_fencing() || spec.fencing.is_some()) && !fence_choices::is_open(spec) {
         let message = "lockstep requires fencing: a node continues alone only after a lost peer is switched off";
-        let hint = "add `fenceDevices` for both nodes and leave out `fencing`, or remove `lockstep`";
+        let hint = format!("{}; or remove `lockstep`", fence_choices::REQUIRED);
         findings.error(path.clone(), "lockstep-fencing", message, hint);
     }
 }

@@ -276,7 +276,7 @@ fn finish(device: ImportedDevice<'_>, secrets: &mut SecretFiles, log: &mut Eleme
     } else {
         (BTreeMap::new(), nodes)
     };
-    FenceDevice { agent, options, secrets, plugs, per_node }
+    FenceDevice { options, secrets, plugs, per_node, ..FenceDevice::new(agent) }
 }
 
 /// Moves the options that are the same for all nodes to the device itself.

@@ -81,8 +81,7 @@ impl SpecBuilder<'_> {
         if plugs.is_empty() {
             return Err("it does not say which nodes it can fence (`pcmk_host_map` or `pcmk_host_list`)".to_owned());
         }
-        let mut imported =
-            FenceDevice { agent, options: BTreeMap::new(), secrets: BTreeMap::new(), plugs, per_node: BTreeMap::new() };
+        let mut imported = FenceDevice { plugs, ..FenceDevice::new(agent) };
         for (option, value) in parameters.into_iter().filter(|(_, value)| !value.is_empty()) {
             // These follow from `plugs`, or are Pacemaker's own.
             let is_derived =

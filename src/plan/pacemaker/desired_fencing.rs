@@ -123,7 +123,9 @@ fn resources(spec: &Spec, name: &FenceDeviceName, device: &FenceDevice) -> Vec<F
         // A start is a status request too, and gets only 20 s by default.
         let start = (timeout > MONITOR_TIMEOUT).then_some(Operation { name: "start", interval: None, ..monitor });
         let operations = std::iter::once(monitor).chain(start).collect();
-        let meta = BTreeMap::from([("resource-stickiness", STICKINESS.to_string())]);
+        let mut meta = BTreeMap::from([("resource-stickiness", STICKINESS.to_string())]);
+        // After a blackout, the nodes are often up before the Wi-Fi. Pacemaker would not try the device again.
+        meta.extend(device.is_smart_plug().then(|| ("failure-timeout", "300s".to_owned())));
         Fencer { id, adopted: false, agent: device.agent.to_string(), parameters, meta, operations }
     };
     if device.per_node.is_empty() {

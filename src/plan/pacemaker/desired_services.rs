@@ -206,7 +206,8 @@ pub(super) fn add_fencing_requirements(cx: &PlanContext<'_>, step: Step) -> Step
 }
 
 pub(super) fn fencing_requirements(cx: &PlanContext<'_>) -> Vec<Condition> {
-    agent_secrets::secrets_in_place(cx).into_iter().chain(packages_installed(cx)).collect()
+    let agents = (PlanRoles::get().fence_requirements)(cx);
+    agent_secrets::secrets_in_place(cx).into_iter().chain(packages_installed(cx)).chain(agents).collect()
 }
 
 /// The conditions that the programs of all resources are installed, on each node that answers. Pacemaker does not

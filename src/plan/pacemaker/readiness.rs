@@ -40,18 +40,19 @@ pub(super) fn check_fence_devices(RunningCluster { cx, pacemaker }: &RunningClus
     let ids: Vec<String> = devices.flat_map(|(name, device)| fence_ids::resource_ids(name, device)).collect();
     for (FencePath { device, from, target }, state) in &FenceChecks::observed(cx, pacemaker).0 {
         let (cause, because) = match state {
-            _ if !ids.contains(device) => continue,
+            _ if !ids.contains(device) || found.is_planned(&conditions::fence_device_ready(device)) => continue,
             PathState::Works | PathState::Unknown(UnknownReason::NotAsked) => continue,
             PathState::Broken(why) => (Cause::Failed, why.clone()),
             PathState::Unknown(why) => (Cause::Unknown, why.to_string()),
         };
         let agent = pacemaker.cib.resource(device).and_then(|it| it.get("type")).unwrap_or_default();
-        let hint = if catalog::names().any(|known| known == agent) {
+        let has_program = cx.spec.fence_devices.values().any(|it| it.agent.as_str() == agent && it.program.is_some());
+        let hint = if catalog::is_known(agent) || has_program {
             format!("check the options and secrets of the device, and that {from} reaches it")
         } else {
             format!(
-                "Debian has no {agent}: install it on {from} yourself and check its options, or set the device to \
-                 `state: absent` and remove it from `fenceLevels`"
+                "Debian has no {agent}: install it on {from} yourself or with `program`, and check its options; or set \
+                 the device to `state: absent` and remove it from `fenceLevels`"
             )
         };
         let subject = Subject::on(SubjectKind::FenceDevice, device, from);

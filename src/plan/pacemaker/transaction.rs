@@ -3,6 +3,7 @@
 use super::context::RunningCluster;
 use super::stages::Stage;
 use super::{desired_services, impact};
+use crate::desired::fence_choices;
 use crate::desired::{Spec, conditions, pacemaker_ids, subjects};
 use crate::model::{
     Cause, CibField, CibPart, Difference, FieldKind, Hazard, Lane, NodeName, Observed, PacemakerConfig, Place, Request,
@@ -164,7 +165,7 @@ impl RunningCluster<'_> {
         let expects_fencing = cib.property("stonith-enabled").and_then(pacemaker::boolean) != Some(false);
         let has_no_device = fencing::devices(cib).is_empty() || !spec.absent.fence_devices.is_empty();
         if expects_fencing && !spec.has_fencing() && spec.fencing.is_none() && has_no_device {
-            return "add `fenceDevices:`, or `fencing: {none: \"the reason\"}` if its data may be lost";
+            return fence_choices::IN_ONE_LINE;
         }
         "the cause is probably an object that bricklayer does not manage: see `cibadmin -Q`"
     }

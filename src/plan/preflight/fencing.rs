@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::obstacle::obstacle;
-use crate::desired::{fence_coverage, fence_ids, packages, subjects};
+use crate::desired::{fence_choices, fence_coverage, fence_ids, packages, subjects};
 use crate::model::{Cause, FenceDeviceName, NodeName, Observed, Step, Subject, SubjectKind, Verb};
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::{PacemakerState, is_new_cluster};
@@ -37,11 +37,11 @@ fn without_agent(cx: &PlanContext<'_>) -> Vec<Step> {
     let mut steps = Vec::new();
     for (name, device) in &cx.spec.fence_devices {
         let agent = device.agent.as_str();
-        if catalog::names().any(|known| known == agent) || !is_new_device(cx, name) {
+        let is_brought = cx.spec.fence_devices.values().any(|it| it.agent == device.agent && it.program.is_some());
+        if catalog::is_known(agent) || is_brought || !is_new_device(cx, name) {
             continue;
         }
-        // Pacemaker looks for fence agents only in this folder.
-        let query = node::has_file(&format!("/usr/sbin/{agent}"));
+        let query = node::has_file(&catalog::path(agent));
         let lacks_agent = |node: &&_| {
             cx.node_facts(node).known().is_some_and(|facts| !may_get_agent(cx, agent, facts))
                 && cx.query(node, &query).known() == Some(&false)
@@ -51,8 +51,8 @@ fn without_agent(cx: &PlanContext<'_>) -> Vec<Step> {
             let nodes = nodes.join(", ");
             let because = format!("{agent} is not installed on {nodes}");
             let hint = format!(
-                "Debian has no {agent}: install it on {nodes} yourself as /usr/sbin/{agent}, or remove the device from \
-                 `fenceDevices` and `fenceLevels`"
+                "Debian has no {agent}: put it beside the spec and add `program: ./{agent}` to the device, or remove the \
+                 device from `fenceDevices` and `fenceLevels`"
             );
             let (subject, summary) = (Subject::new(SubjectKind::FenceDevice, name), format!("add fence device {name}"));
             steps.push(Step::blocked(&subject, Verb::Check, summary, Cause::Refused, because, hint).part("agent"));
@@ -96,7 +96,7 @@ fn no_fencing(cx: &PlanContext<'_>) -> Option<Step> {
     let is_undecided = !spec.has_fencing() && spec.fencing.is_none() && spec.has_manager();
     (is_undecided && is_new_cluster(cx)).then(|| {
         let because = "the spec has no fence devices, and a new cluster starts no service without fencing";
-        let hint = "add `fenceDevices:`, or `fencing: {none: \"the reason\"}` if its data may be lost";
+        let hint = fence_choices::IN_ONE_LINE;
         Step::blocked(&subjects::cluster(spec), Verb::Check, "set up fencing", Cause::Refused, because, hint)
             .part("fencing")
     })

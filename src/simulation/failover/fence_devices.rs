@@ -48,7 +48,7 @@ fn fence_sbd_is_refused_without_the_sbd_daemon() {
 #[test]
 fn a_new_cluster_that_neither_has_fencing_nor_turns_it_off_is_refused() {
     let text = without_devices("exceptions: {no-fencing: the old cluster had none}");
-    Cluster::blank(&text).assert_refused(&["the spec has no fence devices", "add `fenceDevices:`, or `fencing:"]);
+    Cluster::blank(&text).assert_refused(&["the spec has no fence devices", "add `smartPlugs`, a `witness` or"]);
 }
 
 #[test]

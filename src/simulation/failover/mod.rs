@@ -34,6 +34,7 @@ mod secrets;
 mod service_changes;
 pub(crate) mod shapes;
 mod shares;
+mod smart_plugs;
 mod snapshots;
 mod supervisor;
 mod templates;

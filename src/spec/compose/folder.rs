@@ -53,6 +53,16 @@ impl<'a> SpecFolder<'a> {
         }
     }
 
+    /// Returns why the file cannot be read, as the end of a sentence that begins with its name.
+    pub(in crate::spec) fn file(self, path: &Path) -> Result<Arc<[u8]>, String> {
+        match self.entry(path).map_err(|error| format!("cannot be read: {error}"))? {
+            FolderEntry::Missing => Err("does not exist".to_owned()),
+            FolderEntry::Folder(_) => Err("is a folder".to_owned()),
+            FolderEntry::File(bytes) if bytes.len() > MAX_SIZE => Err("is larger than 1 MiB".to_owned()),
+            FolderEntry::File(bytes) => Ok(bytes),
+        }
+    }
+
     fn entry(self, path: &Path) -> io::Result<FolderEntry> {
         let path = match self {
             Self::OnDisk(folder) => folder.join(path),
@@ -152,15 +162,9 @@ impl<'a> ProjectFolder<'a> {
 
     /// Returns why the file cannot be read, as the end of a sentence that begins with its name.
     pub(super) fn file(&self, path: &Path) -> Result<Arc<[u8]>, String> {
-        match self.of_spec.entry(&self.root.join(path)).map_err(|error| format!("cannot be read: {error}"))? {
-            FolderEntry::Missing => Err("does not exist".to_owned()),
-            FolderEntry::Folder(_) => Err("is a folder".to_owned()),
-            FolderEntry::File(bytes) if bytes.len() > MAX_SIZE => Err("is larger than 1 MiB".to_owned()),
-            FolderEntry::File(bytes) => {
-                self.read.borrow_mut().insert(path.to_owned(), Arc::clone(&bytes));
-                Ok(bytes)
-            }
-        }
+        let bytes = self.of_spec.file(&self.root.join(path))?;
+        self.read.borrow_mut().insert(path.to_owned(), Arc::clone(&bytes));
+        Ok(bytes)
     }
 
     pub(super) fn content(&self, path: &Path) -> Result<LocalContent, String> {

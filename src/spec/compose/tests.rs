@@ -201,7 +201,7 @@ fn cycles_and_copies_without_end_are_refused() {
 
 pub(super) fn stored(spec: &Spec) -> StoredFiles {
     let content =
-        SpecContent { text: spec.written.0.clone(), secrets: [].into(), files: Concealed(spec.compose_files()) };
+        SpecContent { text: spec.written.0.clone(), secrets: [].into(), files: Concealed(spec.source_files()) };
     let version = SpecVersion::read("1\t1-aaaaaa\t\ttest\t0.3.0\tf00\t2027-01-02T10:00:00Z\tann").unwrap();
     StoredFiles::read(content.line(&version, &|_| unreachable!()).unwrap().splitn(10, '\t').last().unwrap()).unwrap()
 }
@@ -232,7 +232,7 @@ fn configuration_is_copied_and_a_node_reads_the_same_without_the_data() {
             containers(&spec)["web"]["files"],
             json!(["conf/.htaccess", "conf/logo.png", "data/app.ini", "z.txt"])
         );
-        assert!(spec.compose_files().keys().next().unwrap().starts_with(stored_in));
+        assert!(spec.source_files().keys().next().unwrap().starts_with(stored_in));
         let stored = stored(&spec);
         let on_node = valid(spec::in_folder("c.yaml", stored.spec().into(), SpecFolder::Stored(&stored)));
         assert!(application(&on_node) == application(&spec), "{:#}", containers(&on_node));

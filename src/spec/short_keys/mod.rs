@@ -4,6 +4,7 @@
 //! A new key has the position of the short one, so that its errors point to a line that the user has written.
 
 mod backups;
+mod smart_plugs;
 mod storage;
 
 use std::collections::BTreeSet;
@@ -28,6 +29,7 @@ pub(super) fn expand(root: &mut YamlNode) -> Expansion {
     if let YamlValue::Map(root) = &mut root.value {
         expansion.storage(root);
         expansion.backups(root);
+        expansion.smart_plugs(root);
     }
     expansion
 }

@@ -24,5 +24,6 @@ pub(super) fn parse(text: &str) -> Result<YamlNode, TemplateError> {
 
 /// The names of the files next to the spec that have its secrets.
 pub fn secret_files(text: &str) -> impl Iterator<Item = &str> {
-    text.split("{file: ./").skip(1).filter_map(|rest| rest.split('}').next())
+    let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
+    lines.flat_map(|line| line.split("{file: ./").skip(1)).filter_map(|rest| rest.split('}').next())
 }

@@ -10,6 +10,12 @@ use crate::tools::node::Family;
 use crate::tools::node::helpers::{self, Helper};
 use crate::tools::pacemaker::Metadata;
 
+/// bricklayer's own agent for Shelly and Tasmota plugs.
+pub const SMART_PLUG: &str = "fence_bricklayer_plug";
+/// Its line, in the form of `agents.txt`. It needs only the Python that comes with Pacemaker.
+const SMART_PLUG_LINE: &str = "pacemaker action delay ip! ipport nodename outlet password password_script username";
+/// The library that most agents import.
+const LIBRARY: &str = "fence-agents-common";
 /// The package of `fence_virt` and `fence_xvm` in every distribution.
 const VIRT: &str = "fence-virt";
 /// Ubuntu has the agents that it supports in the first package, and all others in the second.
@@ -33,9 +39,30 @@ pub fn package(agent: &str, family: Family, os: &str) -> &'static str {
     }
 }
 
+/// The package with the library for an agent that the spec brings.
+#[must_use]
+pub fn library(family: Family, os: &str) -> &'static str {
+    match package("", family, os) {
+        package if os.starts_with("ubuntu ") || (family == Family::Debian && has_single_package(os)) => package,
+        _ => LIBRARY,
+    }
+}
+
+/// Pacemaker looks for fence agents only in this folder.
+#[must_use]
+pub fn path(agent: &str) -> String {
+    format!("/usr/sbin/{agent}")
+}
+
+/// Whether Debian or bricklayer has this agent.
+#[must_use]
+pub fn is_known(agent: &str) -> bool {
+    words_of(agent).is_some()
+}
+
 /// All packages that can contain `agent`, whatever the distribution is.
 pub fn packages(agent: &str) -> impl Iterator<Item = &'static str> {
-    ["fence-agents", "fence-agents-all"].into_iter().chain(UBUNTU).chain(own_package(agent))
+    ["fence-agents", "fence-agents-all"].into_iter().chain(UBUNTU).chain([own_package(agent).unwrap_or(LIBRARY)])
 }
 
 /// The programs and libraries with which `agent` reaches its device. The single package with all agents depends on none
@@ -71,7 +98,7 @@ fn has_single_package(os: &str) -> bool {
 }
 
 /// The fence agents of Debian 12 and 13, as `tests/lab/record-names` has recorded them. Each line has the name of an
-/// agent, its package in Debian 13, and its options. Required options end with `!`. The first line has the options that
+/// agent, its package in Debian 13, and its options. Required options without a default end with `!`. The first line has the options that
 /// `*` stands for in the others.
 const AGENTS: &str = include_str!("agents.txt");
 
@@ -106,8 +133,9 @@ pub fn metadata(agent: &str) -> Option<Metadata> {
 
 /// The package and then the options of a fence agent, from its line in `agents.txt`.
 fn words_of(agent: &str) -> Option<impl Iterator<Item = &'static str>> {
-    static LINES: LazyLock<BTreeMap<&str, &str>> =
-        LazyLock::new(|| AGENTS.lines().skip(1).filter_map(|line| line.split_once(' ')).collect());
+    static LINES: LazyLock<BTreeMap<&str, &str>> = LazyLock::new(|| {
+        AGENTS.lines().skip(1).filter_map(|line| line.split_once(' ')).chain([(SMART_PLUG, SMART_PLUG_LINE)]).collect()
+    });
     Some(LINES.get(agent)?.split(' '))
 }
 

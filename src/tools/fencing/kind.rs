@@ -29,8 +29,9 @@ const AGENTS: [(DeviceKind, &str); 7] = [
     ),
     (
         DeviceKind::PowerSwitch,
-        "apc apc_snmp bladecenter cdu cisco_ucs cyberpower_ssh eaton_snmp eaton_ssh emerson eps epsr2 hds_cb hpblade \
-         ibmblade ilo_moonshot intelmodular ipdu lindypdu netio powerman raritan raritan_px3 tripplite_snmp wti",
+        "apc apc_snmp bladecenter bricklayer_plug cdu cisco_ucs cyberpower_ssh eaton_snmp eaton_ssh emerson eps epsr2 \
+         hds_cb hpblade ibmblade ilo_moonshot intelmodular ipdu lindypdu netio powerman raritan raritan_px3 \
+         tripplite_snmp wti",
     ),
     (
         DeviceKind::Hypervisor,
@@ -56,6 +57,17 @@ const SHELL_AGENTS: [(&str, &str); 2] = [
         "",
     ),
 ];
+
+/// The agents that stop without a password or a key: those with `passwd`, but not `no_password`, in their source.
+const AGENTS_WITH_LOGIN: &str = "alom amt apc bladecenter brocade cdu cisco_ucs cyberpower_ssh drac drac5 eaton_ssh hds_cb \
+    hpblade ibmz ilo ilo2 ilo3_ssh ilo4_ssh ilo5_ssh ilo_moonshot ilo_mp ilo_ssh ironic ldom lpar netio nutanix_ahv ovh \
+    pve raritan raritan_px3 redfish rhevm rsa rsb sanbox2 skalar vbox virsh vmware vmware_rest vmware_soap \
+    vmware_vcloud zvmip";
+
+#[must_use]
+pub fn needs_login(agent: &str) -> bool {
+    AGENTS_WITH_LOGIN.split(' ').any(|known| agent.strip_prefix("fence_") == Some(known))
+}
 
 /// The first character of `plug` that a shell would interpret after `agent` has put it into a command line.
 #[must_use]

@@ -7,5 +7,5 @@ pub mod self_fencing;
 mod topology;
 
 pub use check::{DeviceCheck, check, switch_off};
-pub use kind::{DeviceKind, DeviceTiming, unsafe_character};
+pub use kind::{DeviceKind, DeviceTiming, needs_login, unsafe_character};
 pub use topology::{ConfiguredDevice, devices, levels};

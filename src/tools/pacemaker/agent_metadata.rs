@@ -32,12 +32,15 @@ pub fn ocf_metadata(agent: &str) -> Query<Metadata> {
 
 fn read(output: &Output) -> Result<Metadata, ReadError> {
     // If a required parameter was renamed, the metadata marks the deprecated name as required too.
-    parse(output, |parameter| parameter.attribute("deprecated") == Some("1"))
+    parse(output, |parameter| parameter.attribute("deprecated") == Some("1") || parameter.children().any(has_default))
+}
+
+fn has_default(child: Node<'_, '_>) -> bool {
+    child.attribute("default").is_some_and(|value| !value.is_empty())
 }
 
 fn read_ocf(output: &Output) -> Result<Metadata, ReadError> {
     parse(output, |parameter| {
-        let has_default = |child: Node<'_, '_>| child.attribute("default").is_some_and(|value| !value.is_empty());
         let agent = parameter.document().root_element().attribute("name");
         // `Filesystem` marks `fstype` as required, but lets `mount` detect the type.
         (agent, parameter.attribute("name")) == (Some("Filesystem"), Some("fstype"))

@@ -43,6 +43,7 @@ mod resync;
 mod security;
 mod service_link;
 mod shapes;
+mod smart_plugs;
 mod snapshot_backups;
 mod snapshots;
 mod supervisor;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::sbd;
 use super::state::FenceMode;
+use super::{sbd, smart_plugs};
 use crate::pacemaker::cib::config::{CibPrimitive, Config, duration_ms};
 use crate::pacemaker::cib::state::NO_SUCH_FILE;
 use crate::program::{Call, failed, printed};
@@ -86,6 +86,16 @@ fn use_device(world: &World, by: &NodeName, config: &Config, device: &CibPrimiti
             let tries = device.parameters.get("pcmk_reboot_retries").and_then(|tries| tries.parse().ok());
             fails(tries.unwrap_or(2) * NO_CONTROLLER_MS, error_code)
         }
+        FenceMode::Works if device.kind == smart_plugs::AGENT => {
+            match smart_plugs::plug_of(world, by, &device.parameters, target) {
+                Ok(plug) if !plug.is_stuck || !world.nodes[target].is_on() => {
+                    let mode =
+                        if plug.powers.as_ref() == Some(target) { FenceMode::Works } else { FenceMode::FalseSuccess };
+                    Attempt { takes_ms: smart_plugs::FENCING_MS, result: Ok(mode) }
+                }
+                _ => fails(2 * smart_plugs::FENCING_MS, error_code),
+            }
+        }
         // Simulated nodes have no crash kernel.
         _ if device.kind == "fence_kdump" => fails(TIMEOUT_MS, error_code),
         _ if ["fence_dummy", "fence_heuristics_ping", "fence_mpath", "fence_scsi"].contains(&device.kind.as_str()) => {
@@ -135,6 +145,7 @@ pub fn check_fence_device(world: &mut World, at: &NodeName, call: &Call<'_>) -> 
             Some(FenceMode::Hangs) => Some(format!("no answer within {limit} s")),
             Some(FenceMode::Fails) => Some(NO_STATUS.to_owned()),
             _ if has_no_power(world, agent, &name) => Some(NO_STATUS.to_owned()),
+            _ if *agent == smart_plugs::AGENT => smart_plugs::plug_of(world, at, &options, &name).err(),
             _ => agent_error(node, id, agent, &options),
         };
         match error {

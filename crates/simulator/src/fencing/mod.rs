@@ -4,6 +4,7 @@ pub(crate) mod devices;
 pub(crate) mod fencer;
 pub(crate) mod sbd;
 pub(crate) mod sbd_script;
+pub(crate) mod smart_plugs;
 pub(crate) mod state;
 pub(crate) mod stonith_admin;
 pub(crate) mod watchdog;

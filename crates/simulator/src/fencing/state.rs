@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::NodeName;
+
 /// How a simulated fence device behaves.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -29,4 +31,16 @@ pub struct SbdDaemon {
     pub(super) had_quorum: bool,
     /// When the watchdog resets the node, once sbd has stopped serving it.
     pub(super) expiry_ms: Option<u64>,
+}
+
+/// A smart plug. It keeps its power when the plug of its node is pulled.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct SmartPlug {
+    pub mac: String,
+    pub powers: Option<NodeName>,
+    /// It is out of its socket, or out of the network.
+    pub is_silent: bool,
+    /// Its relay does not open.
+    pub is_stuck: bool,
 }

@@ -14,7 +14,7 @@ use super::name::NodeName;
 use super::node::{Alias, Node, Power};
 use crate::backups::state::BackupWorld;
 use crate::drill::state::DrillData;
-use crate::fencing::state::FenceMode;
+use crate::fencing::state::{FenceMode, SmartPlug};
 use crate::gluster::state::{BrickRef, Peer, Volume};
 use crate::heal_gate::rules::GateRule;
 use crate::host::disk::{ActiveMount, Directory, LocalFilesystem};
@@ -59,6 +59,9 @@ pub struct World {
     /// Fence devices that do not work as they should, by resource ID.
     #[serde(default)]
     pub fence_modes: BTreeMap<String, FenceMode>,
+    /// The smart plugs, by their address and outlet: `192.168.7.21 1`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub smart_plugs: BTreeMap<String, SmartPlug>,
     /// How often each node was fenced.
     #[serde(default)]
     pub fenced: BTreeMap<NodeName, u64>,

@@ -191,3 +191,83 @@ fn unknown_agents_and_options_are_warnings_with_a_suggestion() {
     assert!(message(&[(OPTIONS, options)], "unknown-fence-option").contains("did you mean `username`?"));
     assert!(!is_rejected(OPTIONS, options));
 }
+
+fn codes(rest: &str) -> Vec<&'static str> {
+    loaded(rest, crate::spec::SpecFolder::of("c.yaml".as_ref())).findings.iter().map(|it| it.finding.code).collect()
+}
+
+fn loaded(rest: &str, folder: crate::spec::SpecFolder<'_>) -> crate::spec::LoadedSpec {
+    let start = "apiVersion: bricklayer/v1\ncluster: c\ntransport: {ssh: {user: root}}\n\
+                 nodes: {a: {id: 1, disk: /data1}, b: {id: 2, disk: /data1}}\n\
+                 services: {one: {storage: 1GiB}, two: {storage: 1GiB}}\n";
+    crate::spec::in_folder("c.yaml", format!("{start}{rest}\n").into(), folder)
+}
+
+#[test]
+fn a_spec_without_fencing_has_one_error_whose_choices_can_be_pasted() {
+    let findings = loaded("", crate::spec::SpecFolder::of("c.yaml".as_ref())).findings;
+    let [error] = &findings[..] else { panic!("{findings:#?}") };
+    let mut choices: Vec<String> = Vec::new();
+    for line in error.finding.hint.as_ref().unwrap().lines().skip(1) {
+        match line.strip_prefix("  ") {
+            Some(line) => choices.last_mut().unwrap().extend([line, "\n"]),
+            None => choices.push(String::new()),
+        }
+    }
+    let pasted: Vec<_> = choices.iter().map(|it| codes(&it.replace("ADDRESS", "device"))).collect();
+    assert_eq!(pasted, [vec![], vec![], vec!["controller-only"]], "{choices:#?}");
+    assert_eq!(codes(&choices[0]), ["smart-plug"; 2], "the placeholders pass as addresses");
+}
+
+#[test]
+fn a_mistake_in_smart_plugs_is_reported_once() {
+    for (value, code) in [
+        ("{addresses: {a: 10.0.0.1, b: 10.0.0.2}}", "missing-key"),
+        ("{password: {env: P}, addresses: {a: 10.0.0.1}}", "unfenced-node"),
+        ("{password: {env: P}, addresses: {a: 10.0.0.1, b: 10.0.0.1}}", "duplicate-plug"),
+        ("{password: {env: P}, addresses: {a: 10.0.0.1, b: 'http://10.0.0.2/'}}", "smart-plug"),
+        ("{password: {env: P}, addresses: {a: 10.0.0.1, b: 10.0.0.300}}", "smart-plug"),
+    ] {
+        assert_eq!(codes(&format!("smartPlugs: {value}")), [code], "{value}");
+    }
+}
+
+#[test]
+fn validate_demands_what_the_source_of_an_agent_demands() {
+    let (password, plugs) = ("secrets: {password: {env: P}}", "plugs: {a: '100', b: '101'}");
+    let missing = "missing-fence-option";
+    for (device, expected) in [
+        (format!("pve, options: {{ip: h, pve_node_auto: '1'}}, {password}, {plugs}"), &[][..]),
+        (format!("pve, options: {{ip: h}}, {password}, plugs: {{a: '100', b: b}}"), &[missing, "bad-plug"]),
+        (format!("virsh, options: {{ip: h, username: u}}, {plugs}"), &[missing]),
+        (format!("virsh, options: {{ipaddr: h, login: u, identity_file: /key}}, {plugs}"), &[]),
+        (format!("apc_snmp, options: {{ip: h}}, {plugs}"), &[]),
+        (format!("ipmilan, options: {{ip: h}}, {plugs}"), &["ignored-plugs"]),
+        ("ipmilan, options: {port_as_ip: '1'}, plugs: {a: bmc1, b: bmc2}".to_owned(), &[]),
+        (format!("redfish, {password}, perNode: {{a: {{username: u}}, b: {{username: v}}}}"), &[missing]),
+    ] {
+        let mut found = codes(&format!("fenceDevices: {{d: {{agent: fence_{device}}}}}"));
+        found.retain(|code| *code != "controller-only");
+        assert_eq!(found, expected, "{device}");
+    }
+}
+
+#[test]
+fn an_own_agent_is_a_script_in_the_folder_of_the_spec() {
+    let folder = tempfile::tempdir().unwrap();
+    for (name, text) in [("good", "#!/bin/sh\n"), ("windows", "#!/bin/sh\r\n"), ("binary", "\x7fELF")] {
+        std::fs::write(folder.path().join(name), text).unwrap();
+    }
+    let load = |agent: &str, program: &str| {
+        let device = format!("fenceDevices: {{d: {{agent: {agent}, program: {program}, plugs: {{a: a, b: b}}}}}}");
+        loaded(&device, crate::spec::SpecFolder::OnDisk(folder.path()))
+    };
+    let good = load("fence_own", "./good");
+    assert_eq!(good.findings, []);
+    assert_eq!(good.spec.unwrap().source_files(), [("good".into(), b"#!/bin/sh\n"[..].into())].into());
+    let outside = folder.path().join("good").display().to_string();
+    let bad = ["./windows", "./binary", "./missing", "../good", &outside].map(|it| load("fence_own", it));
+    for loaded in bad.into_iter().chain([load("fence_aws", "./good")]) {
+        assert_eq!(loaded.findings.iter().map(|it| it.finding.code).collect::<Vec<_>>(), ["fence-program"]);
+    }
+}
