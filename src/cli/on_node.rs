@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 use std::{fs, io};
 
-use crate::desired::Spec;
+use crate::desired::{Spec, SshSpec, Witness};
 use crate::features::controls::program::{self, peer_address};
 use crate::features::controls::state::Site;
 use crate::model::{CONTROLS_FOLDER, DEFAULT_SPEC, VersionName};
@@ -50,6 +50,12 @@ pub(super) fn transport(spec: &Spec, Site { node, user, port }: Site) -> io::Res
     let names = spec.nodes.keys().chain(&spec.absent.nodes);
     let addresses = names.map(|name| (name.clone(), peer_address(spec, name))).collect();
     let login = Login { sudo: user != "root", user: Some(user), port: Some(port), ..Login::default() };
-    let others = Ssh::new(login, addresses)?.also_using(&program::path("key"), &program::path("known_hosts"))?;
+    let mut others = Ssh::new(login, addresses)?.also_using(&program::path("key"), &program::path("known_hosts"))?;
+    // The nodes store no key for the witness, but root can have one.
+    if let Some(witness) = &spec.witness {
+        let SshSpec { user, port, sudo, .. } = witness.login(&spec.transport);
+        let login = Login { user, port, sudo, ..Login::default() };
+        others = others.with_host(Witness::machine(), witness.host.to_string(), login);
+    }
     Ok(FromNode { own: node, others })
 }

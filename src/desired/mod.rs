@@ -70,6 +70,7 @@ pub use sections::tls::TlsSpec;
 pub use sections::transport::{SshSpec, TransportSpec};
 pub use sections::volumes::{Brick, Filesystem, Profile, Volume, VolumeState};
 pub use sections::watchdog::Watchdog;
+pub use sections::witness::Witness;
 
 /// The desired state of one cluster: its nodes, GlusterFS volumes and mounts, and highly available services.
 ///
@@ -77,7 +78,7 @@ pub use sections::watchdog::Watchdog;
 /// `status` list it. To remove an object, set its `state` to `absent`. No other key is needed then.
 ///
 /// Corosync and Pacemaker are configured only if the spec has one of the sections `corosync`, `quorumDevice`,
-/// `fenceDevices`, `fenceLevels`, `watchdog`, `failoverDomains` and `services`.
+/// `fenceDevices`, `fenceLevels`, `watchdog`, `witness`, `failoverDomains` and `services`.
 ///
 /// Paths of local files are relative to the spec. Durations have a unit: `500ms`, `20s` or `3m`. Unknown and duplicate
 /// keys are errors. The format is YAML 1.2, which has anchors and aliases, but no merge keys.
@@ -149,6 +150,10 @@ pub struct Spec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<OrAbsent<Watchdog>>")]
     pub watchdog: Option<Watchdog>,
+    /// A third computer that gives two nodes fencing without a fence device.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<OrAbsent<Witness>>")]
+    pub witness: Option<Witness>,
     /// Turns fencing off, for clusters whose data may be lost.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fencing: Option<Fencing>,
@@ -209,6 +214,7 @@ impl Spec {
             fence_devices: BTreeMap::new(),
             fence_levels: BTreeMap::new(),
             watchdog: None,
+            witness: None,
             fencing: None,
             failover_domains: BTreeMap::new(),
             accounts: BTreeMap::new(),
@@ -244,6 +250,7 @@ impl Spec {
             fence_devices: reader.objects("fenceDevices", None),
             fence_levels: reader.objects("fenceLevels", None),
             watchdog: reader.optional("watchdog"),
+            witness: reader.optional("witness"),
             fencing: reader.optional("fencing"),
             failover_domains: reader.objects("failoverDomains", None),
             accounts: reader.optional("accounts").unwrap_or_default(),

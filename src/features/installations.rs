@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 use super::{
     backups, containers, controls, dependencies, directories, file_history, images, lockstep, mariadb, nfs, notify,
     package_scratch, postgresql, program_files, proxy, rehearsal, removed_services, samba, supervisor, tls, verify,
-    watchdog,
+    watchdog, witness,
 };
 use crate::drill;
 use crate::tools::corosync::join_unit;
@@ -57,6 +57,7 @@ const ALL: &[Installation] = &[
     controls::program::INSTALLATION,
     tls::program::INSTALLATION,
     watchdog::INSTALLATION,
+    witness::program::INSTALLATION,
     drill::INSTALLATION,
     package_scratch::INSTALLATION,
     host::NEEDRESTART,

@@ -46,6 +46,7 @@ pub(crate) mod supervisor;
 pub mod tls;
 pub mod verify;
 pub mod watchdog;
+mod witness;
 
 use crate::bench::role::DatabaseBench;
 use crate::desired::Resource;
@@ -94,6 +95,7 @@ use supervisor::checks::HealthChecks;
 use tls::Encryption;
 use tls::database::DatabaseTls;
 use verify::Verifications;
+use witness::WitnessVotes;
 
 macro_rules! database_parts {
     ($($part:ident),*) => {$(
@@ -154,6 +156,7 @@ impl Roles for SpecRoles {
             &VolumeAccess,
             &Encryption,
             &Watchdogs,
+            &WitnessVotes,
             &Backups,
             &Verifications,
             &Migrations,
@@ -240,6 +243,7 @@ impl Roles for PlanRoles {
             &Ipv6,
             &Encryption,
             &Watchdogs,
+            &WitnessVotes,
             &Supervisor,
             &Rehearsals,
             &Dependencies,
@@ -270,6 +274,7 @@ impl Roles for PlanRoles {
             &Ipv6,
             &Encryption,
             &Watchdogs,
+            &WitnessVotes,
             &StorageAddresses,
             &Backups,
             &Images,
@@ -316,6 +321,7 @@ impl Roles for ReportRoles {
             &MariadbServers,
             &Ipv6,
             &Watchdogs,
+            &WitnessVotes,
             &Migrations,
             &FilesOfPrograms,
             &Containers,

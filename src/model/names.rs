@@ -454,6 +454,11 @@ impl AbsPath {
     }
 }
 
+impl ModuleName {
+    /// Stands for the first module that works.
+    pub(crate) const AUTO: &str = "auto";
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -4,12 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::PlanContext;
-use super::systemd_units::{self, COROSYNC, PACEMAKER, Units};
+use super::systemd_units::{self, COROSYNC, PACEMAKER, QDEVICE, Units};
 use crate::desired::{QuorumDevice, Spec, corosync_conf};
 use crate::model::{NodeName, Observed};
 use crate::tools::corosync::{self, AuthKey, Cmap, Keys, QuorumDeviceState};
 use crate::tools::systemd::Unit;
 use crate::tools::{MARK, node};
+
+/// How many seconds to wait for a vote after corosync-qdevice starts. It tries to connect every eight seconds.
+const VOTE_TIMEOUT: f64 = 20.0;
 
 pub(crate) struct CorosyncState<'a> {
     pub(crate) cx: &'a PlanContext<'a>,
@@ -245,6 +248,24 @@ impl<'a> CorosyncState<'a> {
         let desired = corosync::quorum(&self.desired);
         let now = self.running().map(|(_, cmap)| corosync::quorum(&cmap.keys)).min()?;
         (desired > now).then_some((now, desired))
+    }
+
+    /// Whether the spec has a quorum device with which no node is configured yet.
+    pub(crate) fn gains_device(&self) -> bool {
+        let is_desired = |keys: Keys| {
+            let mut of_device = self.desired.iter().filter(|(key, _)| key.starts_with("quorum.device.net."));
+            of_device.all(|(key, value)| keys.get(key) == Some(value))
+        };
+        let mut files = self.nodes.values().filter_map(NodeMembership::text).map(corosync::keys);
+        corosync::has_device(&self.desired) && !files.any(is_desired)
+    }
+
+    /// Whether corosync-qdevice has run on `node` for long enough to get a vote, and has none.
+    pub(crate) fn lacks_vote(&self, node: &NodeName) -> bool {
+        let (membership, facts) = (&self.nodes[node], self.cx.node_facts(node));
+        let is_new =
+            facts.known().is_some_and(|facts| membership.unit(QDEVICE).active_for(facts.uptime) < VOTE_TIMEOUT);
+        membership.device.as_ref().and_then(Observed::known).is_some_and(|daemon| !daemon.votes) && !is_new
     }
 
     /// Whether a running member uses a quorum device that the spec removes.

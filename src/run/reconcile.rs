@@ -374,11 +374,11 @@ impl Session<'_> {
     async fn ensure_leases(&mut self, plan: &Plan, events: &mut EventHandler<'_>) -> bool {
         let mut answering: BTreeSet<NodeName> =
             self.facts.iter().filter(|(_, _, answer)| answer.outcome.is_ok()).map(|(node, ..)| node.clone()).collect();
-        // The address of a retired node may belong to another machine by now.
+        // The address of a retired node may belong to another machine by now, and a witness serves other clusters too.
         let is_changed = |node: &NodeName| {
             plan.steps.iter().any(|step| matches!(&step.work, Work::Run(run) if run.place.first() == Some(node)))
         };
-        answering.retain(|node| !self.reconciler.spec.absent.nodes.contains(node) || is_changed(node));
+        answering.retain(|node| self.reconciler.spec.nodes.contains_key(node) || is_changed(node));
         let now = self.now();
         if answering.iter().all(|node| self.leases.is_fresh(node, self.reconciler.transport)) {
             return true;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::seeds::Rng;
-use crate::desired::{Brick, Hosts, Mount, Node, Spec, Volume, VolumeState};
+use crate::desired::{Brick, Hosts, Mount, Node, Spec, Volume, VolumeState, Witness};
 use crate::model::NodeName;
 use crate::tools::systemd::mount_unit_name;
 use crate::transport::simulated::{ActiveMount, LocalFilesystem, Machine, Simulated, World};
@@ -19,6 +19,9 @@ pub fn blank<'a>(specs: impl IntoIterator<Item = &'a Spec>) -> World {
     let mut world = World::empty(nodes);
     for (volume, brick) in specs.iter().flat_map(|spec| all_bricks(spec)) {
         add_disk(&mut world, volume, brick);
+    }
+    for witness in specs.iter().filter_map(|spec| spec.witness.as_ref()) {
+        world.add_machine(&(&Witness::machine()).into(), witness.host.as_str());
     }
     world
 }

@@ -40,6 +40,9 @@ const SAFE_PROGRAMS: &[&str] = &[
     "switch-tls",
     "remove-tls",
     "remove-notify",
+    "remove-witness",
+    "witness-client",
+    "witness-server",
     "store-spec",
     "install-binary",
     "link-command",
@@ -121,7 +124,7 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
         ("systemctl", ["disable", "sbd.service"])
         | ("/usr/local/lib/bricklayer/backup", [_, "configure" | "create"] | [_, "start", _, "stage", _])
         | ("/usr/local/lib/bricklayer/verify", ["schedule", ..])
-        | ("sbd", ["configure" | "load", ..]) => Risk::Safe,
+        | ("sbd", ["configure" | "load" | "find", ..]) => Risk::Safe,
         ("systemctl", [verb, ..]) if ["stop", "restart", "disable", "kill"].contains(verb) => Risk::Disruptive,
         (
             "gluster"

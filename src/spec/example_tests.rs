@@ -68,7 +68,7 @@ fn complete(example: &str) -> String {
     let indented = |indent: &str| format!("{indent}{}\n", example.trim_end().replace('\n', &format!("\n{indent}")));
     let bricks = "bricks: [node01:/bricks/data00/brick, node02:/bricks/data00/brick]";
     let pacemaker_sections =
-        ["corosync", "quorumDevice", "fenceDevices", "fencing", "watchdog", "failoverDomains", "services"];
+        ["corosync", "quorumDevice", "fenceDevices", "fencing", "watchdog", "witness", "failoverDomains", "services"];
     let needs_pacemaker =
         ["resources", "backups", "notify"].contains(&section) || pacemaker_sections.contains(&section);
     let has_image = section == "resources" && example.contains("mount: gldata00");

@@ -64,6 +64,7 @@ const REMOVABLE: &[&str] = &[
     "fenceDevices",
     "fenceLevels",
     "watchdog",
+    "witness",
     "failoverDomains",
     "backups",
     "notify",

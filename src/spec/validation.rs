@@ -51,7 +51,7 @@ pub(super) fn follows_from(finding: &Finding, invalid: &BTreeSet<SpecPath>) -> b
     let is_invalid = |section: &str| invalid.contains(&SpecPath::of([section]));
     // An invalid entry of these sections has no placeholder, so it may be the one that defines the missing name.
     let has_invalid = |section: &str| has_invalid_entry(invalid, section);
-    let has_invalid_fencing = || ["fenceDevices", "watchdog", "fencing"].into_iter().any(has_invalid);
+    let has_invalid_fencing = || ["fenceDevices", "watchdog", "witness", "fencing"].into_iter().any(has_invalid);
     let is_uncertain = match finding.code {
         "unknown-node" | "lockstep-nodes" => is_invalid("nodes"),
         "unknown-volume" => is_invalid("volumes"),

@@ -71,13 +71,13 @@ pub struct Login {
 /// Dropping this value closes the connections. A process that exits without dropping it must call [`Transport::close`].
 pub struct Ssh {
     nodes: BTreeMap<NodeName, NodeConnection>,
-    login: Login,
     // The directory of the connections' sockets. It must be dropped after the connections, so it comes after `nodes`.
     control: TempDir,
 }
 
 struct NodeConnection {
     address: String,
+    login: Login,
     session: Mutex<Option<Arc<Session>>>,
     slots: Semaphore,
 }
@@ -87,6 +87,7 @@ impl Ssh {
     ///
     /// # Errors
     /// If the directory for the connections' sockets cannot be created.
+    #[expect(clippy::needless_pass_by_value, reason = "callers have no further use for the login")]
     pub fn new(login: Login, addresses: BTreeMap<NodeName, String>) -> io::Result<Self> {
         // The path of a socket has a maximum length, so the directory needs a short path. Only its owner can open it.
         let runtime_dir = std::env::var_os("XDG_RUNTIME_DIR").map(PathBuf::from).filter(|dir| dir.is_dir());
@@ -95,9 +96,16 @@ impl Ssh {
             .permissions(Permissions::from_mode(0o700))
             .tempdir_in(runtime_dir.unwrap_or_else(|| PathBuf::from("/tmp")))?;
         std::fs::write(control.path().join("config"), CONFIG)?;
-        let node = |address| NodeConnection { address, session: Mutex::default(), slots: Semaphore::new(MAX_SESSIONS) };
-        let nodes = addresses.into_iter().map(|(name, address)| (name, node(address))).collect();
-        Ok(Self { nodes, login, control })
+        let ssh = Self { nodes: BTreeMap::new(), control };
+        Ok(addresses.into_iter().fold(ssh, |ssh, (name, address)| ssh.with_host(name, address, login.clone())))
+    }
+
+    /// Adds a machine with its own login.
+    #[must_use]
+    pub fn with_host(mut self, name: NodeName, address: String, login: Login) -> Self {
+        let (session, slots) = (Mutex::default(), Semaphore::new(MAX_SESSIONS));
+        self.nodes.insert(name, NodeConnection { address, login, session, slots });
+        self
     }
 
     /// Adds a key and a file with host keys to those of the user. A new machine can then still be reached with these.
@@ -136,7 +144,7 @@ impl Ssh {
 
     async fn exchange(&self, node: &NodeConnection, batch: &Batch<'_>) -> Result<Reply, Failure> {
         let session = self.session(node).await?;
-        let client = self.client(&session, false, "sh");
+        let client = node.client(&session, false, "sh");
         exchange(client, batch).await.map_err(|e| Failure::Unreachable(format!("ssh cannot be started: {e}")))
     }
 
@@ -147,29 +155,29 @@ impl Ssh {
             return Ok(Arc::clone(session));
         }
         *current = None;
-        let session = Arc::new(self.connect(&node.address).await?);
+        let session = Arc::new(self.connect(node).await?);
         *current = Some(Arc::clone(&session));
         Ok(session)
     }
 
-    async fn connect(&self, address: &str) -> Result<Session, Failure> {
+    async fn connect(&self, NodeConnection { address, login, .. }: &NodeConnection) -> Result<Session, Failure> {
         // ssh gets the address as an argument, and must not read it as an option, a user or a URL.
         if address.is_empty() || address.starts_with('-') || address.contains(['@', '/']) {
             return Err(Failure::Unreachable(format!("`{address}` is not a valid address")));
         }
-        let builder = self.builder()?;
+        let builder = self.builder(login)?;
         match tokio::time::timeout(LOGIN_TIMEOUT, builder.connect(address)).await {
             Ok(Ok(session)) => Ok(session),
             Ok(Err(openssh::Error::Connect(error) | openssh::Error::Master(error))) => {
-                Err(connect_failure(address, &self.login, &error.to_string()))
+                Err(connect_failure(address, login, &error.to_string()))
             }
             Ok(Err(error)) => Err(Failure::Unreachable(error.to_string())),
             Err(_) => Err(Failure::Unreachable(format!("the login took more than {} s", LOGIN_TIMEOUT.as_secs()))),
         }
     }
 
-    fn builder(&self) -> Result<SessionBuilder, Failure> {
-        let Login { user, port, identity_file, known_hosts, sudo: _ } = &self.login;
+    fn builder(&self, login: &Login) -> Result<SessionBuilder, Failure> {
+        let Login { user, port, identity_file, known_hosts, sudo: _ } = login;
         let mut builder = SessionBuilder::default();
         builder
             .known_hosts_check(KnownHosts::Strict)
@@ -192,7 +200,9 @@ impl Ssh {
         }
         Ok(builder)
     }
+}
 
+impl NodeConnection {
     /// Builds the `ssh` command that runs `line` on the node over the open master connection.
     fn client(&self, session: &Session, has_terminal: bool, line: &str) -> Process {
         #[allow(clippy::disallowed_methods)] // only this module may run programs
@@ -206,9 +216,7 @@ impl Ssh {
         client.kill_on_drop(true);
         client
     }
-}
 
-impl NodeConnection {
     async fn forget_session(&self) {
         *self.session.lock().await = None;
     }
@@ -240,10 +248,11 @@ impl Transport for Ssh {
     ) -> BoxFuture<'a, Result<u8, Failure>> {
         async move {
             let unknown = || Failure::Unreachable(format!("{node} has no address"));
-            let session = self.session(self.nodes.get(node).ok_or_else(unknown)?).await?;
+            let node = self.nodes.get(node).ok_or_else(unknown)?;
+            let session = self.session(node).await?;
             let words = std::iter::once(command.program.name()).chain(command.args.iter().map(String::as_str));
             let words: Vec<String> = words.map(single_quoted).collect();
-            run_attached(self.client(&session, has_terminal, &words.join(" "))).await
+            run_attached(node.client(&session, has_terminal, &words.join(" "))).await
         }
         .boxed()
     }

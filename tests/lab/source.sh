@@ -4,7 +4,7 @@
 readonly SOURCE_PORT=3142
 # The source has these in addition to the packages of a prepared node.
 readonly HELPER_PACKAGES=(btrfs-progs ca-certificates e2fsprogs ipmitool jq nginx pgbackrest restic sbd snmp sshfs
-  mariadb-backup mariadb-server
+  corosync-qnetd sudo mariadb-backup mariadb-server
   samba samba-vfs-modules smbclient nfs-ganesha nfs-ganesha-vfs
   aardvark-dns acl caddy catatonit cifs-utils conntrack crun iptables netavark nfs-common podman ufw
   apache2 libapache2-mod-php mediawiki php-mysql)

@@ -17,6 +17,7 @@ mod programs;
 mod sandbox;
 mod tls;
 mod watchdog;
+mod witness;
 
 use std::fs;
 use std::net::TcpListener;

@@ -1,6 +1,6 @@
 //! Runs programs on simulated machines: maps the name of each program to its fake, and adds its run time.
 
-use crate::corosync::{self, authkey, qdevice};
+use crate::corosync::{self, authkey, qdevice, witness};
 use crate::fencing::{devices, sbd_script, stonith_admin};
 use crate::gluster::cli::{self, peers};
 use crate::gluster::{self, brick_queries, brick_setup};
@@ -222,6 +222,9 @@ fn cluster_fake(name: &str) -> Option<(Fake, Option<&'static str>)> {
         "corosync-quorumtool" => (corosync::tools::quorumtool, Some("corosync")),
         "corosync-qdevice-tool" => (qdevice::tool, Some("corosync-qdevice")),
         "certutil" => (qdevice::certutil, Some("corosync-qdevice")),
+        "witness-client" => (witness::client, None),
+        "witness-server" => (witness::server, None),
+        "remove-witness" => (witness::remove, None),
         "cibadmin" => (cibadmin::cibadmin, package),
         "crm_mon" => (crm_mon::crm_mon, package),
         "crm_attribute" => (crm_attribute::crm_attribute, package),

@@ -14,7 +14,7 @@ use tokio::sync::watch;
 use super::specs::{for_each_spec, read};
 use super::{lease_owner, spec_copy, state_folder};
 use crate::cli::{CliError, Exit, GlobalOptions, on_node};
-use crate::desired::{Spec, SshSpec, TransportSpec};
+use crate::desired::{Spec, SshSpec, TransportSpec, Witness};
 use crate::features::controls::state::ClusterControls;
 use crate::model::{
     Allow, ClusterName, Command, Facts, History, Intent, NodeName, Plan, Report, Request, SpecArguments, SpecCopy,
@@ -94,7 +94,14 @@ fn open_transport(spec: &Spec, spec_folder: &Path, state_folder: &Path) -> io::R
         TransportSpec::Simulated => {
             return Err(io::Error::other("this build of bricklayer does not include the simulator"));
         }
-        TransportSpec::Ssh(ssh) => Box::new(Ssh::new(login(ssh, spec_folder)?, management_addresses(spec))?),
+        TransportSpec::Ssh(ssh) => {
+            let mut all = Ssh::new(login(ssh, spec_folder)?, management_addresses(spec))?;
+            if let Some(witness) = &spec.witness {
+                let own = login(&witness.login(&spec.transport), spec_folder)?;
+                all = all.with_host(Witness::machine(), witness.host.to_string(), own);
+            }
+            Box::new(all)
+        }
     })
 }
 
@@ -177,7 +184,7 @@ impl OpenCluster {
         // A simulated cluster is always opened again: a new spec can add nodes and disks to it.
         let is_same_transport = new.transport == old.transport && new.transport != TransportSpec::Simulated;
         let is_same_cluster = new.cluster == old.cluster && management_addresses(new) == management_addresses(old);
-        if !is_same_transport || !is_same_cluster {
+        if !is_same_transport || !is_same_cluster || new.witness != old.witness {
             return Some(previous);
         }
         self.transport = previous.transport;

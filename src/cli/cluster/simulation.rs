@@ -6,7 +6,7 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::path::Path;
 
-use crate::desired::{Brick, FenceDevice, Node, Resource, Spec};
+use crate::desired::{Brick, FenceDevice, Node, Resource, Spec, Witness};
 use crate::model::NodeName;
 use crate::transport::simulated::{Alias, LocalFilesystem, Machine, Simulated, World, WorldFileError};
 
@@ -32,6 +32,9 @@ pub(crate) fn open(spec: &Spec, state_folder: &Path) -> Result<Simulated, WorldF
         add_fence_keys(world, spec);
         add_service_networks(world, spec);
         offer_packages(world, spec);
+        if let Some(witness) = &spec.witness {
+            world.add_machine(&(&Witness::machine()).into(), witness.host.as_str());
+        }
     })?;
     Ok(simulated)
 }

@@ -13,7 +13,7 @@ use crate::cli::cluster::{simulation, state_folder};
 use crate::cli::options::parse_duration;
 use crate::cli::spec_argument::SpecFileArg;
 use crate::cli::{CliError, Exit, GlobalOptions};
-use crate::desired::TransportSpec;
+use crate::desired::{TransportSpec, Witness};
 use crate::model::NodeName;
 use crate::transport::simulated::{Machine, World, WorldFileError};
 use crate::view::Ui;
@@ -128,7 +128,8 @@ fn change_world(
     state_folder::prepare(&state_folder)?;
     let failed = |error: WorldFileError| CliError::new(error.to_string());
     let cluster = simulation::open(&spec, &state_folder).map_err(failed)?;
-    let nodes: Vec<NodeName> = spec.nodes.keys().cloned().collect();
+    let nodes: Vec<NodeName> =
+        spec.nodes.keys().cloned().chain(spec.witness.as_ref().map(|_| Witness::machine())).collect();
     let message = cluster.change(|world| change(world, &nodes)).map_err(failed)??;
     ui.message(&format!("{} (simulated): {message}\n", spec.cluster));
     Ok(Exit::Success)

@@ -98,12 +98,16 @@ fn check_votes(spec: &Spec, findings: &mut Findings) {
     check_tls(device, &path, findings);
     if let Some(node) = nodes::NodesByAddress::of(spec).get(device.host.as_str()) {
         let message = format!("`{}` is node {node}, so both votes would be lost together", device.host);
-        let hint = "run corosync-qnetd on a host outside the cluster";
+        let hint = "name a computer outside the cluster";
         findings.error(path.at("host"), "quorum-device-on-node", message, hint);
     }
     if count % 2 == 1 && device.algorithm == Algorithm::Ffsplit {
         let message = format!("{count} nodes cannot split into equal halves, but with one more vote they can");
-        let hint = "remove `quorumDevice`, or write `algorithm: lms` so that a single remaining node keeps quorum";
+        let hint = if spec.witness.is_some() {
+            "write `watchdog: {module: auto}` instead of `witness`"
+        } else {
+            "remove `quorumDevice`, or write `algorithm: lms` so that a single remaining node keeps quorum"
+        };
         findings.warn(path, "odd-votes", message, hint);
     }
 }

@@ -68,8 +68,9 @@ fn check_none(spec: &Spec, findings: &mut Findings) {
             findings.error(path, "fencing-none-with-devices", message, "remove either `fencing` or `fenceDevices`");
         }
         Some(_) if spec.watchdog.is_some() => {
-            let message = "`fencing` turns fencing off, but the spec has a watchdog";
-            findings.error(path, "fencing-none-with-devices", message, "remove either `fencing` or `watchdog`");
+            let key = if spec.witness.is_some() { "witness" } else { "watchdog" };
+            let message = format!("`fencing` turns fencing off, but the spec has a {key}");
+            findings.error(path, "fencing-none-with-devices", message, format!("remove either `fencing` or `{key}`"));
         }
         None if !spec.has_fencing() => report_unfenced_services(spec, findings),
         Some(_) | None => {}

@@ -25,6 +25,7 @@ pub struct Absent {
     /// The nodes whose fence levels are removed.
     pub fence_levels: BTreeSet<NodeName>,
     pub watchdog: bool,
+    pub witness: bool,
     pub failover_domains: BTreeSet<DomainName>,
     pub backups: BTreeSet<BackupName>,
     pub notify: BTreeSet<ChannelName>,
@@ -47,6 +48,7 @@ impl Absent {
             fence_devices: reader.absent_objects("fenceDevices"),
             fence_levels: reader.absent_objects("fenceLevels"),
             watchdog: reader.is_absent("watchdog"),
+            witness: reader.is_absent("witness"),
             failover_domains: reader.absent_objects("failoverDomains"),
             backups: reader.absent_objects("backups"),
             notify: reader.absent_objects("notify"),
@@ -69,6 +71,7 @@ impl Absent {
             fence_devices,
             fence_levels,
             watchdog,
+            witness,
             failover_domains,
             backups,
             notify,
@@ -81,6 +84,7 @@ impl Absent {
         paths.extend(fence_devices.iter().map(|name| SpecPath::of(["fenceDevices"]).at(name)));
         paths.extend(fence_levels.iter().map(|name| SpecPath::of(["fenceLevels"]).at(name)));
         paths.extend(watchdog.then(|| SpecPath::of(["watchdog"])));
+        paths.extend(witness.then(|| SpecPath::of(["witness"])));
         paths.extend(failover_domains.iter().map(|name| SpecPath::of(["failoverDomains"]).at(name)));
         paths.extend(backups.iter().map(|name| SpecPath::of(["backups"]).at(name)));
         paths.extend(notify.iter().map(|name| SpecPath::of(["notify"]).at(name)));

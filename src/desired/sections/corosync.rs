@@ -48,8 +48,8 @@ pub enum Start {
 /// quorumDevice: {host: qd1, algorithm: ffsplit, tls: required}
 /// ```
 ///
-/// bricklayer does not log in to this host. Install and start corosync-qnetd there yourself, and make its port 5403
-/// reachable from the nodes. After a power failure of the whole cluster, no service starts until all nodes and this
+/// bricklayer does not log in to this host, unless you write `witness` instead. Install and start corosync-qnetd there
+/// yourself, and make its port 5403 reachable from the nodes. After a power failure of the whole cluster, no service starts until all nodes and this
 /// host have been online at the same time. From then on, one of two nodes keeps quorum with the vote of this host.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]

@@ -25,3 +25,4 @@ pub(crate) mod transport;
 pub(crate) mod verify;
 pub(crate) mod volumes;
 pub(crate) mod watchdog;
+pub(crate) mod witness;

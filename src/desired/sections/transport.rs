@@ -125,7 +125,7 @@ impl JsonSchema for TransportSpec {
     }
 }
 
-fn check_ssh(ssh: &SshSpec, path: &SpecPath, findings: &mut Findings) {
+pub(crate) fn check_ssh(ssh: &SshSpec, path: &SpecPath, findings: &mut Findings) {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || "_-.@".contains(c);
     if let Some(user) = &ssh.user
         && (user.is_empty() || user.starts_with('-') || !user.chars().all(is_allowed))

@@ -14,7 +14,7 @@ use crate::model::{AbsPath, Interval, ModuleName, NodeName};
 /// watchdog: {}
 /// ```
 ///
-/// It needs three nodes, or two and a `quorumDevice`. With `fenceDevices`, it is the last fence level of each node.
+/// It needs three nodes, or two and a `witness` or `quorumDevice`. With `fenceDevices`, it is the last fence level of each node.
 /// Adding, changing or removing it restarts Corosync on one node after the other, and needs `--allow disruptive`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -27,7 +27,7 @@ pub struct Watchdog {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timeout: Option<Interval>,
     /// The kernel module that provides the device: `ipmi_watchdog`. Each node loads it before sbd starts, also after you
-    /// have deleted this line.
+    /// have deleted this line. With `auto`, a node without the device tries common drivers, and then `softdog`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub module: Option<ModuleName>,
     /// The settings of nodes with other hardware: `{node03: {module: softdog}}`.

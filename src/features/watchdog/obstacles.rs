@@ -34,14 +34,19 @@ fn unusable(
         let hint = "replace `watchdog` with a fence device that has `agent: fence_sbd`";
         return Some((format!("sbd on {name} is configured for a shared disk"), hint.to_owned()));
     }
-    if let Some(module) = &node.missing_module
-        && cx.query(name, &sbd::has_module(module)).known() == Some(&false)
-    {
-        let hint = format!("correct `module`, or install the package with that module and `kmod` on {name}");
-        return Some((format!("modprobe finds no kernel module {module} on {name}"), hint));
-    }
     let device = &node.desired.device;
-    match node.sbd.watchdogs.iter().find(|(path, _)| path == device) {
+    let watchdog = node.sbd.watchdogs.iter().find(|(path, _)| path == device);
+    if let Some(module) = node.missing_module.as_ref().filter(|it| !sbd::is_auto(it) || watchdog.is_none())
+        && cx.query(name, &sbd::has_module(sbd::last_resort(module))).known() == Some(&false)
+    {
+        let hint = if sbd::is_auto(module) {
+            format!("install `kmod` and the modules of the kernel on {name}; a container cannot have a watchdog")
+        } else {
+            format!("correct `module`, or install the package with that module and `kmod` on {name}")
+        };
+        return Some((format!("modprobe finds no kernel module {} on {name}", sbd::last_resort(module)), hint));
+    }
+    match watchdog {
         None if node.missing_module.is_some() => None,
         None => Some((
             format!("{name} has no {device}"),
@@ -67,7 +72,7 @@ fn too_short_for_new_vote(cx: &PlanContext<'_>, name: &NodeName, node: &NodeWatc
     (is_new && node.unit.active() && node.sbd.settings.timeout < least).then(|| {
         let because = format!("a quorum device needs a watchdog timeout of {}, which {name} lacks", Seconds(least));
         let hint =
-            format!("apply `watchdog: {{timeout: {}s}}` first, and add `quorumDevice` afterwards", least.as_secs());
+            format!("apply `watchdog: {{timeout: {}s}}` first, and add the third vote afterwards", least.as_secs());
         (because, hint)
     })
 }
@@ -79,6 +84,11 @@ fn removed_with_vote(cx: &PlanContext<'_>) -> Option<Step> {
     }
     let node = cx.spec.nodes.keys().find(|node| runs(cx, node, SBD))?;
     let because = format!("sbd still runs on {node}, and resets a healthy node if the cluster has only two votes");
-    let hint = format!("remove the watchdog first, and the third vote with a second {}", cx.suggest(Next::Apply));
+    let apply = cx.suggest(Next::Apply);
+    let hint = if absent.witness {
+        format!("keep the witness for one {apply} with `watchdog: {{state: absent}}`, and remove it with a second one")
+    } else {
+        format!("remove the watchdog first, and the third vote with a second {apply}")
+    };
     Some(obstacle(node, "watchdog", because, hint))
 }

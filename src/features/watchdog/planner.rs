@@ -56,7 +56,12 @@ fn loaded(node: &NodeName) -> Condition {
 
 fn load(name: &NodeName, node: &NodeWatchdog) -> Option<Step> {
     let module = node.missing_module.as_ref()?;
-    let summary = Sentence::new(format!("load the kernel module {module}")).on(name);
+    let what = if sbd::is_auto(module) {
+        "a driver for the watchdog".to_owned()
+    } else {
+        format!("the kernel module {module}")
+    };
+    let summary = Sentence::new(format!("load {what}")).on(name);
     let command = sbd::load(module, &node.desired.device);
     let step = Step::run(&subject(name), Verb::Write, summary, Place::On(name.clone()), command);
     Some(step.because(Difference::new("module", module.as_str())).provides(loaded(name)))

@@ -17,7 +17,7 @@ pub(crate) fn check(spec: &Spec, findings: &mut Findings) {
     if !spec.has_three_votes() {
         let message =
             "a watchdog needs three votes: with fewer, a node cannot tell whether it or the other one is lost";
-        let hint = "add a third node or a `quorumDevice`, or use `fenceDevices` instead";
+        let hint = "add a `witness`, a third node or a `quorumDevice`, or use `fenceDevices` instead";
         findings.error(path.clone(), "watchdog-votes", message, hint);
     }
     check_device(watchdog.device.as_ref(), &path, findings);

@@ -2,7 +2,7 @@
 
 use super::sbd::{self, DEFAULT_DEVICE};
 use crate::desired::Spec;
-use crate::model::Chapter;
+use crate::model::{Chapter, single_quoted};
 use crate::report::runbook::step;
 
 const DROP_INS: &str = "/etc/systemd/system/sbd.service.d";
@@ -16,7 +16,11 @@ pub(super) fn chapter(spec: &Spec) -> Option<Chapter> {
         let device = watchdog.device_of(node).map_or(DEFAULT_DEVICE, |path| path.as_str());
         let mut commands =
             vec![format!(r"printf 'SBD_WATCHDOG_DEV={device}\nSBD_WATCHDOG_TIMEOUT={seconds}\n' >>/etc/default/sbd")];
-        if let Some(module) = watchdog.module_of(node) {
+        if let Some(module) = watchdog.module_of(node).filter(|it| sbd::is_auto(it)) {
+            let lines: Vec<String> = sbd::drop_in(module, device).lines().skip(1).map(single_quoted).collect();
+            commands
+                .push(format!(r"mkdir -p {DROP_INS} && printf '%s\n' {} >{DROP_INS}/bricklayer.conf", lines.join(" ")));
+        } else if let Some(module) = watchdog.module_of(node) {
             commands.push(format!("modprobe {module} && mkdir -p {DROP_INS}"));
             commands
                 .push(format!(r"printf '[Service]\nExecStartPre=-modprobe {module}\n' >{DROP_INS}/bricklayer.conf"));

@@ -12,6 +12,8 @@ use crate::tools::{rows, succeeded};
 const SBD: Script = script!("sbd", "../../tools/node/put.sh", "sbd.sh");
 
 pub const DEFAULT_DEVICE: &str = "/dev/watchdog";
+/// What `module: auto` tries: the watchdogs of ACPI, Intel, AMD, QEMU and Xen, and then that of the kernel.
+const DRIVERS: [&str; 6] = ["wdat_wdt", "iTCO_wdt", "sp5100_tco", "i6300esb", "xen_wdt", "softdog"];
 /// How long a member may take to stop its resources and to start again.
 const RESTART_DEADLINE: Duration = Duration::from_secs(900);
 
@@ -72,15 +74,37 @@ pub fn configure(SbdSettings { device, timeout }: &SbdSettings) -> Command {
     Command::changes(Program::Script(SBD), ["configure", device, &timeout.as_secs().to_string()])
 }
 
+pub(super) fn is_auto(module: &ModuleName) -> bool {
+    module.as_str() == ModuleName::AUTO
+}
+
+/// The module that must exist for `module` to work.
+pub(super) fn last_resort(module: &ModuleName) -> &str {
+    if is_auto(module) { DRIVERS[DRIVERS.len() - 1] } else { module.as_str() }
+}
+
 /// Whether the running kernel has the module.
-pub(super) fn has_module(module: &ModuleName) -> Query<bool> {
-    let command = Command::reads(Program::Tool("modprobe"), ["--dry-run", module.as_str()]);
+pub(super) fn has_module(module: &str) -> Query<bool> {
+    let command = Command::reads(Program::Tool("modprobe"), ["--dry-run", module]);
     Query { command, read: |output| Ok(output.status == 0) }
 }
 
+/// The drop-in for the unit of sbd that loads `module`.
+pub(super) fn drop_in(module: &ModuleName, device: &str) -> String {
+    if is_auto(module) {
+        format!(include_str!("sbd-auto.conf"), drivers = DRIVERS.join(" "), device = device)
+    } else {
+        format!(include_str!("sbd.conf"), module = module)
+    }
+}
+
 pub(super) fn load(module: &ModuleName, device: &str) -> Command {
-    Command::changes(Program::Script(SBD), ["load", module.as_str(), device])
-        .with_input(format!(include_str!("sbd.conf"), module = module))
+    let args = if is_auto(module) {
+        ["find", &DRIVERS.join(" "), device].map(str::to_owned)
+    } else {
+        ["load", module.as_str(), device].map(str::to_owned)
+    };
+    Command::changes(Program::Script(SBD), args).with_input(drop_in(module, device))
 }
 
 /// Stops and starts the cluster on a node. Afterwards, sbd runs with its current settings if it is enabled.

@@ -1,6 +1,7 @@
 # sbd query                     prints the settings of sbd, and the watchdogs of the node.
 # sbd configure DEVICE SECONDS  writes these settings, and enables sbd. All other lines of its file stay.
 # sbd load MODULE DEVICE        loads the kernel module of a watchdog, and installs the drop-in on standard input.
+# sbd find MODULES DEVICE       the same, but tries one module after the other, until the device exists.
 # sbd restart                   stops and starts Corosync, Pacemaker and the daemons that depend on them.
 set -eu
 drop_in=/etc/systemd/system/sbd.service.d/bricklayer.conf
@@ -17,7 +18,7 @@ query() {
   printf 'device\t%s\ntimeout\t%s\n' "$(setting SBD_WATCHDOG_DEV /dev/watchdog)" "$(setting SBD_WATCHDOG_TIMEOUT 5)"
   if [ -n "$(setting SBD_DEVICE '')" ]; then printf 'disk\tyes\n'; fi
   if [ -n "$(find "$file" -newer /run/sbd.pid 2>/dev/null)" ]; then printf 'outdated\tyes\n'; fi
-  if [ -e "$drop_in" ]; then sed -n 's/^ExecStartPre=-modprobe /module\t/p' "$drop_in"; fi
+  if [ -e "$drop_in" ]; then sed -n 's/^ExecStartPre=-modprobe /module\t/p; s/^ExecStartPre=.*for driver in .*/module\tauto/p' "$drop_in"; fi
   for device in /dev/watchdog*; do
     if [ ! -c "$device" ]; then continue; fi
     user=$(find /proc/[0-9]*/fd -maxdepth 1 -lname "$device" -printf '%h\n' 2>/dev/null | head -n 1)
@@ -38,6 +39,15 @@ configure() {
 # modules-load.d would skip a module on a blacklist, and Ubuntu has all watchdogs on one.
 load() {
   modprobe -- "$1"
+  keep "$@"
+}
+
+try_each() {
+  for driver in $1; do [ -c "$2" ] || modprobe --quiet -- "$driver" || :; done
+  keep "$driver" "$2"
+}
+
+keep() {
   if [ ! -c "$2" ]; then
     echo "the kernel module $1 does not provide $2" >&2
     exit 1
@@ -59,5 +69,6 @@ restart() {
 
 case $#-${1-} in
   1-query | 1-restart | 3-configure | 3-load) "$@" ;;
+  3-find) try_each "$2" "$3" ;;
   *) exit 2 ;;
 esac

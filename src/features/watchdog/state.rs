@@ -106,7 +106,11 @@ pub(super) fn problems_at_boot(cx: &PlanContext<'_>) -> Vec<String> {
         let cause = if !node.sbd.watchdogs.iter().any(|(path, _)| path == device) && *device != node.desired.device {
             format!("the missing watchdog {device}")
         } else if let Some(module) = node.missing_module.as_ref().filter(|_| node.sbd.module.is_none()) {
-            format!("no kernel module {module}")
+            if sbd::is_auto(module) {
+                "no driver for its watchdog".to_owned()
+            } else {
+                format!("no kernel module {module}")
+            }
         } else if *timeout >= wait {
             format!("a timeout of {}, but Pacemaker waits only {}", Seconds(*timeout), Seconds(wait))
         } else if *timeout < node.desired.timeout.min(cx.spec.shortest_watchdog_timeout()) {

@@ -1,7 +1,7 @@
 //! Names the objects that Corosync's plan steps act on, and the conditions that order those steps.
 
 use crate::desired::{Spec, conditions};
-use crate::model::{Condition, NodeName, Subject, SubjectKind, SubjectState};
+use crate::model::{Address, Condition, NodeName, Subject, SubjectKind, SubjectState};
 use crate::tools::corosync;
 use crate::tools::corosync::join_unit::{SCRIPT_FILE, UNIT_FILE};
 
@@ -44,12 +44,27 @@ pub(super) fn device(spec: &Spec, node: &NodeName) -> Subject {
 }
 
 /// The condition that `node` has a TLS certificate for the quorum device.
-pub(super) fn has_certificate(spec: &Spec, node: &NodeName) -> Condition {
+pub(crate) fn has_certificate(spec: &Spec, node: &NodeName) -> Condition {
     device(spec, node).is(SubjectState::Certified)
 }
 
+/// The condition that the quorum device of the spec votes for `node`.
+pub(super) fn has_vote(spec: &Spec, node: &NodeName) -> Condition {
+    device(spec, node).is(SubjectState::Served)
+}
+
+/// Identifies the host of the quorum device as the object of a plan step.
+pub(crate) fn device_host(host: &Address) -> Subject {
+    Subject::new(SubjectKind::QuorumDevice, host)
+}
+
+/// The condition that the nodes can connect to a witness. Nothing reports it for a host that users set up themselves.
+pub(crate) fn device_answers(host: &Address) -> Condition {
+    device_host(host).is(SubjectState::Answering)
+}
+
 /// The condition that corosync-qdevice is stopped and disabled on `node`.
-pub(super) fn device_removed(spec: &Spec, node: &NodeName) -> Condition {
+pub(crate) fn device_removed(spec: &Spec, node: &NodeName) -> Condition {
     device(spec, node).is(SubjectState::Gone)
 }
 

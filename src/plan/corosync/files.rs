@@ -65,8 +65,10 @@ fn conf(state: &CorosyncState<'_>, node: &NodeName, found: &mut Assessment) {
     if state.quorum_rises().is_some() || state.loses_device() {
         step = step.endangers(Hazard::Quorum);
     }
-    if state.spec().quorum_device.as_ref().is_some_and(|device| device.tls() != Tls::Off) {
+    // A node that joins the others needs no vote of their device.
+    if state.spec().quorum_device.as_ref().is_some_and(|device| device.tls() != Tls::Off) && state.gains_device() {
         step = state.answering().fold(step, |step, (other, _)| step.requires(has_certificate(state.spec(), other)));
+        step.requires.extend(state.spec().witness.as_ref().map(|witness| own::device_answers(&witness.host)));
     }
     found.add_step(step);
 }

@@ -4,7 +4,7 @@
 //! alone.
 
 mod adopted;
-mod conditions;
+pub(crate) mod conditions;
 mod files;
 mod join;
 mod links;
@@ -46,9 +46,11 @@ pub(crate) fn has_desired_conf(cx: &PlanContext<'_>, node: &NodeName) -> Option<
     CorosyncState::observed(cx).filter(|state| !state.is_adopted()).map(|_| conditions::conf_written(node))
 }
 
-/// The conditions that no change of Corosync's settings is under way, so that a restarted member can join.
+/// The conditions that no change of Corosync's settings is under way, so that a restarted member can join, and that
+/// the others keep quorum meanwhile.
 pub(crate) fn is_settled(cx: &PlanContext<'_>) -> Vec<Condition> {
     let files: Vec<Condition> = cx.spec.nodes.keys().filter_map(|node| has_desired_conf(cx, node)).collect();
     let loaded = (!files.is_empty()).then(|| reloaded(cx.spec));
-    files.into_iter().chain(loaded).collect()
+    let votes = if files.is_empty() { Vec::new() } else { quorum_device::deciding_votes(cx.spec) };
+    files.into_iter().chain(loaded).chain(votes).collect()
 }

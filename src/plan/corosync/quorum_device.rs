@@ -3,8 +3,8 @@
 //! With TLS, the certificates come first. To remove the device, the daemons stop before members use a `corosync.conf`
 //! without it.
 
-use super::conditions::{self as own, conf_written, device_removed, has_certificate, reloaded};
-use crate::desired::{QuorumDevice, Tls, conditions};
+use super::conditions::{self as own, conf_written, device_removed, has_certificate, has_vote, reloaded};
+use crate::desired::{QuorumDevice, Spec, Tls, conditions};
 use crate::model::{
     Cause, Condition, Difference, Hazard, NodeName, Observed, Place, Sentence, Step, SubjectState, Verb,
 };
@@ -14,8 +14,12 @@ use crate::plan::planner::{Assessment, POLL};
 use crate::tools::corosync::{self, QuorumDeviceState};
 use crate::tools::systemd;
 
-/// How many seconds to wait for a vote after corosync-qdevice starts. It tries to connect every eight seconds.
-const VOTE_TIMEOUT: f64 = 20.0;
+/// The conditions without which one of two members loses quorum while the other one restarts. Its watchdog would then
+/// reset it.
+pub(super) fn deciding_votes(spec: &Spec) -> Vec<Condition> {
+    let nodes = spec.nodes.keys().filter(|_| spec.quorum_device.is_some() && spec.nodes.len() == 2);
+    nodes.map(|node| has_vote(spec, node)).collect()
+}
 
 pub(super) fn assess(state: &CorosyncState<'_>, found: &mut Assessment) {
     let Some(device) = &state.spec().quorum_device else {
@@ -24,7 +28,8 @@ pub(super) fn assess(state: &CorosyncState<'_>, found: &mut Assessment) {
         }
         return;
     };
-    if device.tls() != Tls::Off {
+    // The feature `witness` plans its own certificates.
+    if device.tls() != Tls::Off && state.spec().witness.is_none() {
         for name in state.nodes.keys() {
             certificate(state, device, name, found);
         }
@@ -33,7 +38,13 @@ pub(super) fn assess(state: &CorosyncState<'_>, found: &mut Assessment) {
     let is_ours = |membership: &NodeMembership| membership.units.known().is_some() && !membership.is_foreign();
     for (name, membership) in state.nodes.iter().filter(|(_, membership)| is_ours(membership)) {
         let unit = membership.unit(QDEVICE);
+        let first = found.steps.len();
+        let certified = has_certificate(state.spec(), name);
         match unit.active_state.as_str() {
+            // The step that installs a certificate stops the daemon.
+            "active" if state.spec().witness.is_some() && found.is_planned(&certified) => {
+                found.add_step(start(state, device, name, "outdated").provisional_if(true));
+            }
             "active" => running(state, device, (name, membership), &mut previous, found),
             "activating" | "deactivating" => {
                 let change = if unit.active_state == "activating" { "start" } else { "stop" };
@@ -41,6 +52,12 @@ pub(super) fn assess(state: &CorosyncState<'_>, found: &mut Assessment) {
                 found.add_step(Step::wait(&own::device(state.spec(), name), Verb::Settle, summary, POLL));
             }
             seen => found.add_step(wait_for_members(state, name).unwrap_or_else(|| start(state, device, name, seen))),
+        }
+        found.steps[first..].iter_mut().for_each(|step| step.provides.push(has_vote(state.spec(), name)));
+    }
+    for (name, membership) in &state.nodes {
+        if let Some(Observed::Unknown(why)) = &membership.device {
+            found.unknown(has_vote(state.spec(), name), why);
         }
     }
 }
@@ -113,7 +130,7 @@ fn running(
     let Some(daemon) = membership.device.as_ref().and_then(Observed::known) else { return };
     let why = differences(device, daemon);
     if why.is_empty() {
-        return wait_for_vote(state, device, (node, membership), daemon, found);
+        return wait_for_vote(state, device, node, daemon, found);
     }
     let restarted = own::device(state.spec(), node).is(SubjectState::Restarted);
     let summary = Sentence::new("restart corosync-qdevice").on(node);
@@ -138,23 +155,30 @@ fn differences(device: &QuorumDevice, daemon: &QuorumDeviceState) -> Vec<Differe
     differ.map(|((field, desired), now)| Difference::changed(field, now.as_str(), desired)).collect()
 }
 
-/// Waits until the quorum device votes for the node. No other step waits for the vote. Steps that depend on quorum
-/// check quorum.
+/// Waits until the quorum device votes for the node. Only the restart of a member waits for the vote.
 fn wait_for_vote(
     state: &CorosyncState<'_>,
     device: &QuorumDevice,
-    (node, membership): (&NodeName, &NodeMembership),
+    node: &NodeName,
     daemon: &QuorumDeviceState,
     found: &mut Assessment,
 ) {
     if daemon.votes {
-        return;
+        return found.met(has_vote(state.spec(), node));
     }
     let host = &device.host;
     let summary = format!("quorum device {host} to vote for {node}");
-    let facts = state.cx.node_facts(node);
-    if facts.known().is_some_and(|facts| membership.unit(QDEVICE).active_for(facts.uptime) < VOTE_TIMEOUT) {
-        return found.add_step(Step::wait(&own::device(state.spec(), node), Verb::Vote, summary, POLL));
+    let wait = Step::wait(&own::device(state.spec(), node), Verb::Vote, summary.clone(), POLL);
+    let answers = own::device_answers(host);
+    if found.is_planned(&answers) {
+        return found.add_step(wait.requires(answers));
+    }
+    // The witness may have started only just now.
+    if found.met.contains(&answers) && !state.cx.intent.stalled.contains(&wait.id) {
+        return found.add_step(wait.remaining(1, "votes"));
+    }
+    if !state.lacks_vote(node) {
+        return found.add_step(wait);
     }
     let because = format!("quorum device {host} does not vote for {node}: {}", daemon.connection.to_lowercase());
     let hint = format!("check that corosync-qnetd runs on {host}, and that the nodes can reach its port 5403");

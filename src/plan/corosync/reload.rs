@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::conditions::{conf_written, device_removed, reloaded, running_conf};
+use super::quorum_device;
 use crate::desired::{conditions, subjects};
 use crate::model::{Condition, Difference, Hazard, NodeName, Place, Risk, Sentence, Step, SubjectState, Verb};
 use crate::observed::corosync::CorosyncState;
@@ -74,6 +75,7 @@ fn restart(state: &CorosyncState<'_>, found: &mut Assessment) {
         for other in state.nodes.keys() {
             step = step.requires(conditions::member_joined(state.spec(), other)).requires(conf_written(other));
         }
+        step.requires.extend(quorum_device::deciding_votes(state.spec()));
         for (key, (now, desired)) in differs {
             let (from, to) = (now.map(str::to_owned), desired.map(str::to_owned));
             step = step.because(Difference::between(key, from, to));

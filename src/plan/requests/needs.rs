@@ -57,7 +57,7 @@ pub(super) fn whole_node(spec: &Spec, node: &NodeName) -> Vec<Need> {
     let peers = spec.nodes.keys().map(|peer| Need::Step(subjects::peer(peer), Verb::Reset));
     pacemaker(spec)
         .into_iter()
-        .chain([Need::Node(node.clone()), Need::Mounts(node.clone())])
+        .chain([Need::Node(node.clone()), Need::Mounts(node.clone()), Need::Kind(SubjectKind::QuorumDevice)])
         .chain(volumes)
         .chain(peers)
         .collect()

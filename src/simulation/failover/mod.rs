@@ -41,3 +41,4 @@ mod time_limit;
 mod tls;
 mod units;
 mod upgrade;
+mod witness;

@@ -5,6 +5,7 @@
 
 mod backups;
 mod storage;
+mod witness;
 
 use std::collections::BTreeSet;
 
@@ -28,6 +29,7 @@ pub(super) fn expand(root: &mut YamlNode) -> Expansion {
     if let YamlValue::Map(root) = &mut root.value {
         expansion.storage(root);
         expansion.backups(root);
+        expansion.witness(root);
     }
     expansion
 }

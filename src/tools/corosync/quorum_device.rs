@@ -27,6 +27,13 @@ pub struct QuorumDeviceState {
     pub votes: bool,
 }
 
+impl QuorumDeviceState {
+    #[must_use]
+    pub fn is_connected(&self) -> bool {
+        self.connection == "Connected"
+    }
+}
+
 #[must_use]
 pub fn device() -> Query<QuorumDeviceState> {
     Query { command: Command::reads(Program::Tool("corosync-qdevice-tool"), ["-sv"]), read: read_device }

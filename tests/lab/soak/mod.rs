@@ -53,3 +53,4 @@ mod verify;
 mod volume_features;
 mod walkthrough;
 mod watchdog;
+mod witness;

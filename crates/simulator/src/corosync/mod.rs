@@ -11,3 +11,4 @@ pub(crate) mod qdevice;
 pub(crate) mod quorum;
 pub(crate) mod state;
 pub(crate) mod tools;
+pub(crate) mod witness;

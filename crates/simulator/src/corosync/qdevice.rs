@@ -9,7 +9,7 @@ use crate::systemd::state::Active;
 use crate::{NodeName, Output, World};
 
 /// The node's certificates. Here, the file has only the name of the cluster that they are for.
-const CERTIFICATES: &str = "/etc/corosync/qdevice/net/nssdb/cert9.db";
+pub(super) const CERTIFICATES: &str = "/etc/corosync/qdevice/net/nssdb/cert9.db";
 
 /// Starts `corosync-qdevice`. Returns false if Corosync has no quorum device or if TLS lacks certificates.
 pub(crate) fn start_qdevice(world: &mut World, at: &NodeName) -> bool {
@@ -51,7 +51,7 @@ pub fn tool(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     let state = |id: &u32| format!("{id}, State = {}", if members.contains(id) { "member" } else { "dead" });
     let quorum = all.iter().map(state).enumerate().fold(String::new(), lines);
     let ids = members.iter().map(u32::to_string).collect::<Vec<_>>().join(", ");
-    let connected = !world.qnetd_off;
+    let connected = super::witness::is_connected(world, at);
     let votes = device_votes(world, at) > 0;
     let polls = if votes { "Yes (cast vote)" } else { "Yes" };
     printed(format!(

@@ -28,16 +28,18 @@ pub(crate) fn device_votes(world: &World, at: &NodeName) -> usize {
     let Some(corosync) = daemon::running_daemon(world, at).filter(|corosync| corosync.qdevice.is_some()) else {
         return 0;
     };
+    let is_same_cluster =
+        |name: &&NodeName| running_daemon(world, name).is_some_and(|it| it.conf.cluster() == corosync.conf.cluster());
     let partitions: BTreeSet<Vec<&NodeName>> =
-        world.nodes.keys().filter_map(|name| qdevice_partition(world, name)).collect();
+        world.nodes.keys().filter(is_same_cluster).filter_map(|name| qdevice_partition(world, name)).collect();
     // The largest partition wins. Of equally large partitions, the one with the first node name wins.
     let winner = partitions.iter().min_by_key(|partition| (usize::MAX - partition.len(), partition.first()));
-    let wins_votes = !world.qnetd_off && winner.is_some() && winner == qdevice_partition(world, at).as_ref();
+    let wins_votes = winner.is_some() && winner == qdevice_partition(world, at).as_ref();
     if wins_votes { corosync.conf.device_votes() } else { 0 }
 }
 
-/// The members of a node's partition, if the node runs `corosync-qdevice`.
+/// The members of a node's partition, if its `corosync-qdevice` is connected to the server.
 fn qdevice_partition<'w>(world: &'w World, at: &NodeName) -> Option<Vec<&'w NodeName>> {
-    let corosync = daemon::running_daemon(world, at).filter(|corosync| corosync.qdevice.is_some())?;
+    let corosync = daemon::running_daemon(world, at).filter(|_| super::witness::is_connected(world, at))?;
     Some(world.nodes.keys().filter(|name| corosync.members.contains_key(*name)).collect())
 }

@@ -30,11 +30,12 @@ pub(super) fn timeout_ms(text: &str) -> u64 {
 }
 
 pub(super) fn module(node: &Node) -> Option<&str> {
-    setting(&node.files.get(DROP_IN)?.text, "ExecStartPre")?.strip_prefix("-modprobe ")
+    let command = setting(&node.files.get(DROP_IN)?.text, "ExecStartPre")?;
+    command.strip_prefix("-modprobe ").or(command.contains("for driver in ").then_some("auto"))
 }
 
 pub(super) fn has_watchdog(node: &Node, device: &str) -> bool {
-    (!node.lacks_watchdog || module(node) == Some("softdog")) && DEVICES.contains(&device)
+    (!node.lacks_watchdog || matches!(module(node), Some("softdog" | "auto"))) && DEVICES.contains(&device)
 }
 
 /// How long Pacemaker waits for a reset. `None` if it does not rely on watchdogs.

@@ -8,7 +8,7 @@ use crate::systemd::state::Active;
 use crate::world::node::Node;
 use crate::{NodeName, Output, World};
 
-/// Simulates `sbd query`, `sbd configure DEVICE SECONDS`, `sbd load MODULE DEVICE` and `sbd restart`.
+/// Simulates `sbd query`, `sbd configure DEVICE SECONDS`, `sbd load MODULE DEVICE`, `sbd find MODULES DEVICE` and `sbd restart`.
 pub fn script(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     match call.args {
         ["query"] => printed(query(&world.nodes[at])),
@@ -29,6 +29,10 @@ pub fn script(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
                 return failed(1, format!("the kernel module {module} does not provide {device}\n"));
             }
             world.node_mut(at).put(sbd::DROP_IN, &format!("[Service]\nExecStartPre=-modprobe {module}\n"), "644");
+            silent()
+        }
+        ["find", _, device] if sbd::DEVICES.contains(device) => {
+            world.node_mut(at).put(sbd::DROP_IN, call.stdin, "644");
             silent()
         }
         ["restart"] => {

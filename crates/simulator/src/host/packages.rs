@@ -140,6 +140,7 @@ impl Node {
                 }
             }
             "corosync-qdevice" => self.add_unit("corosync-qdevice.service"),
+            "corosync-qnetd" => self.add_unit("corosync-qnetd.service"),
             "sbd" => self.add_unit("sbd.service"),
             "pacemaker" => self.add_unit("pacemaker.service"),
             "postgresql-server" => self.add_unit("postgresql.service"),

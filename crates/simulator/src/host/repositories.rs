@@ -15,6 +15,7 @@ const DEBIAN: &[Package] = &[
     ("btrfs-progs", "6.2-1+deb12u2", &[]),
     ("corosync", "3.1.7-1+deb12u2", &[]),
     ("corosync-qdevice", "3.0.3-1", &["corosync"]),
+    ("corosync-qnetd", "3.0.3-1", &[]),
     ("fence-agents", "4.12.1-1", &[]),
     ("fence-virt", "4.12.1-1", &[]),
     ("pacemaker", "2.1.5-1+deb12u1", &["corosync", "pacemaker-cli-utils", "resource-agents"]),

@@ -13,8 +13,9 @@ use crate::program::{Call, failed, printed, silent};
 use crate::{NodeName, Output, World};
 
 /// The service units in packages, with their descriptions.
-const SERVICES: [(&str, &str); 6] = [
+const SERVICES: [(&str, &str); 7] = [
     ("corosync-qdevice.service", "Corosync Qdevice daemon"),
+    ("corosync-qnetd.service", "Corosync Qdevice Network daemon"),
     ("corosync.service", "Corosync Cluster Engine"),
     ("glusterd.service", "GlusterFS, a clustered file-system server"),
     ("pacemaker.service", "Pacemaker High Availability Cluster Manager"),

@@ -156,6 +156,16 @@ impl World {
         world
     }
 
+    /// Adds a blank machine outside of the cluster, unless it exists, and gives it the name or IP address `host`.
+    pub fn add_machine(&mut self, name: &NodeName, host: &str) {
+        let alias = match host.parse::<IpAddr>() {
+            Ok(ip) => Alias { name: None, ip: ip.to_string() },
+            Err(_) => Alias { name: Some(host.to_owned()), ip: "10.255.0.1".to_owned() },
+        };
+        self.dns.extend(alias.name.clone().map(|host| (host, alias.ip.clone())));
+        self.nodes.entry(name.clone()).or_insert_with(|| Node::blank(Vec::new())).aliases = vec![alias];
+    }
+
     /// Sets the IP address of the network interface of `node` that has the host name `host`.
     pub fn set_ip(&mut self, node: &NodeName, host: &str, ip: IpAddr) {
         let aliases = self.nodes.get_mut(node).into_iter().flat_map(|node| &mut node.aliases);

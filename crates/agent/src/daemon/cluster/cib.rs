@@ -33,6 +33,8 @@ pub struct View {
     pub dc: Option<String>,
     /// Whether Pacemaker fences a lost node.
     pub fences: bool,
+    /// Whether Pacemaker can take a node for fenced because its watchdog must have expired.
+    pub relies_on_watchdogs: bool,
     /// Whether each volume of this node has two current replicas.
     pub has_two_replicas_of_all: bool,
 }
@@ -76,6 +78,9 @@ impl View {
             has_failed_start: pairs(own).any(|(name, _)| name.starts_with("fail-count-") && name.ends_with("#start_0")),
             dc: dc.map(str::to_owned),
             fences: matches!(fencing::method(|name| Ok(property(name))), Ok(Some(_))),
+            relies_on_watchdogs: ["stonith-watchdog-timeout", "fencing-watchdog-timeout"]
+                .into_iter()
+                .any(|name| property(name).contains(|it: char| ('1'..='9').contains(&it))),
             has_two_replicas_of_all: reports.all(|it| it.record.holder == Holder::Both),
         })
     }

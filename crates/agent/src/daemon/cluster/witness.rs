@@ -44,7 +44,9 @@ impl Witnesses {
         self.was_member = is_member;
         let was_fenced =
             || self.is_recent(last_fenced(&setup.peer), unix_time(), uptime().saturating_sub(state.seen_at));
-        let is_off = view.peer == Membership::Down && (is_witnessed(&state.witness, &setup.node) || was_fenced());
+        let is_off = view.peer == Membership::Down
+            && can_confirm(view)
+            && (is_witnessed(&state.witness, &setup.node) || was_fenced());
         if is_off {
             state.witness = Witness::Everybody;
         }
@@ -74,6 +76,12 @@ impl Witnesses {
     }
 }
 
+/// The end of the wait for a watchdog proves a reset only while the peer has no quorum. A node that has lost quorum
+/// meanwhile may have lost it to the peer, as when a quorum device changes sides. Its own watchdog is about to reset it.
+fn can_confirm(view: &View) -> bool {
+    view.has_quorum || !view.relies_on_watchdogs
+}
+
 /// A node that has joined a running cluster relies on its DC. The CIB can still name the previous one.
 fn is_witnessed(witness: &Witness, own: &str) -> bool {
     let dc = || {
@@ -92,6 +100,20 @@ fn is_witnessed(witness: &Witness, own: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_wait_for_a_watchdog_counts_only_with_quorum() {
+        let setup = crate::daemon::setup::Setup::default();
+        let confirms = |quorum: u8, wait: &str| {
+            let property = format!(r#"<nvpair name="stonith-watchdog-timeout" value="{wait}"/>"#);
+            let text = format!(r#"<cib have-quorum="{quorum}"><crm_config>{property}</crm_config><status/></cib>"#);
+            can_confirm(&View::parse(&text, &setup).unwrap())
+        };
+        assert_eq!(
+            [confirms(1, "70s"), confirms(0, "70s"), confirms(0, "-1"), confirms(0, "0")],
+            [true, false, false, true]
+        );
+    }
 
     #[test]
     fn a_fencing_counts_only_after_the_peer_was_last_seen_and_stays_old_if_the_clock_is_set_back() {
