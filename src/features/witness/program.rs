@@ -21,12 +21,11 @@ pub(super) const AWAIT_UNIT: &str = "bricklayer-await-nodes.service";
 pub(super) const AWAIT_UNIT_FILE: &str = "/etc/systemd/system/bricklayer-await-nodes.service";
 
 pub(crate) const INSTALLATION: Installation = Installation {
-    purpose: "get the vote of the [witness](fencing.md#a-witness), and start without it",
+    purpose: "let the nodes start without their [witness](fencing.md#a-witness)",
     files: &[
         OwnFile::program("/usr/local/lib/bricklayer/await-nodes", include_str!("await-nodes.sh")),
         OwnFile::plain(AWAIT_UNIT_FILE, include_str!("await-nodes.service")),
     ],
-    secrets: &["/etc/corosync/qdevice/net/nssdb*"],
     ends_with_membership: true,
     ..Installation::NOTHING
 };
@@ -125,7 +124,7 @@ pub(super) fn install(cluster: &ClusterName, node: &NodeName) -> Command {
 
 /// A quorum device that is set up by hand `keeps_keys`.
 pub(super) fn remove(keeps_keys: bool) -> Command {
-    let secrets = if keeps_keys { &[] } else { INSTALLATION.secrets };
+    let secrets: &[&str] = if keeps_keys { &[] } else { &["/etc/corosync/qdevice/net/nssdb*"] };
     Command::changes(Program::Script(REMOVE), [""; 0]).with_input(owned(&[Installation { secrets, ..INSTALLATION }]))
 }
 
