@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 use super::{
     backups, containers, controls, dependencies, directories, fence_agents, file_history, images, lockstep, mariadb,
     nfs, notify, package_scratch, postgresql, program_files, proxy, rehearsal, removed_services, samba, supervisor,
-    tls, verify, watchdog,
+    tls, verify, watchdog, witness,
 };
 use crate::drill;
 use crate::tools::corosync::join_unit;
@@ -58,6 +58,7 @@ const ALL: &[Installation] = &[
     fence_agents::INSTALLATION,
     tls::program::INSTALLATION,
     watchdog::INSTALLATION,
+    witness::program::INSTALLATION,
     drill::INSTALLATION,
     package_scratch::INSTALLATION,
     host::NEEDRESTART,

@@ -47,6 +47,7 @@ pub(crate) mod supervisor;
 pub mod tls;
 pub mod verify;
 pub mod watchdog;
+mod witness;
 
 use crate::bench::role::DatabaseBench;
 use crate::desired::Resource;
@@ -96,6 +97,7 @@ use supervisor::checks::HealthChecks;
 use tls::Encryption;
 use tls::database::DatabaseTls;
 use verify::Verifications;
+use witness::WitnessVotes;
 
 macro_rules! database_parts {
     ($($part:ident),*) => {$(
@@ -158,6 +160,7 @@ impl Roles for SpecRoles {
             &OwnAgents,
             &PlugAgent,
             &Watchdogs,
+            &WitnessVotes,
             &Backups,
             &Verifications,
             &Migrations,
@@ -247,6 +250,7 @@ impl Roles for PlanRoles {
             &Ipv6,
             &Encryption,
             &Watchdogs,
+            &WitnessVotes,
             &Supervisor,
             &Rehearsals,
             &Dependencies,
@@ -277,6 +281,7 @@ impl Roles for PlanRoles {
             &Ipv6,
             &Encryption,
             &Watchdogs,
+            &WitnessVotes,
             &StorageAddresses,
             &Backups,
             &Images,
@@ -324,6 +329,7 @@ impl Roles for ReportRoles {
             &MariadbServers,
             &Ipv6,
             &Watchdogs,
+            &WitnessVotes,
             &Migrations,
             &FilesOfPrograms,
             &Containers,

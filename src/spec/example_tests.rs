@@ -74,6 +74,7 @@ fn complete(example: &str) -> String {
         "fenceDevices",
         "fencing",
         "watchdog",
+        "witness",
         "failoverDomains",
         "services",
     ];

@@ -1,8 +1,7 @@
 //! Runs programs on simulated machines: maps the name of each program to its fake, and adds its run time.
 
-use crate::corosync::{self, authkey, qdevice};
-use crate::fencing::smart_plugs;
-use crate::fencing::{devices, sbd_script, stonith_admin};
+use crate::corosync::{self, authkey, qdevice, witness};
+use crate::fencing::{devices, sbd_script, smart_plugs, stonith_admin};
 use crate::gluster::cli::{self, peers};
 use crate::gluster::{self, brick_queries, brick_setup};
 use crate::host::{self, files, findmnt, ip, lease, lifecycle, logs, packages, queries, secrets, traces};
@@ -224,6 +223,9 @@ fn cluster_fake(name: &str) -> Option<(Fake, Option<&'static str>)> {
         "corosync-quorumtool" => (corosync::tools::quorumtool, Some("corosync")),
         "corosync-qdevice-tool" => (qdevice::tool, Some("corosync-qdevice")),
         "certutil" => (qdevice::certutil, Some("corosync-qdevice")),
+        "witness-client" => (witness::client, None),
+        "witness-server" => (witness::server, None),
+        "remove-witness" => (witness::remove, None),
         "cibadmin" => (cibadmin::cibadmin, package),
         "crm_mon" => (crm_mon::crm_mon, package),
         "crm_attribute" => (crm_attribute::crm_attribute, package),

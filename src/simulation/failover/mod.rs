@@ -42,3 +42,4 @@ mod time_limit;
 mod tls;
 mod units;
 mod upgrade;
+mod witness;

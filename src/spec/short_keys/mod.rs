@@ -6,6 +6,7 @@
 mod backups;
 mod smart_plugs;
 mod storage;
+mod witness;
 
 use std::collections::BTreeSet;
 
@@ -30,6 +31,7 @@ pub(super) fn expand(root: &mut YamlNode) -> Expansion {
         expansion.storage(root);
         expansion.backups(root);
         expansion.smart_plugs(root);
+        expansion.witness(root);
     }
     expansion
 }
