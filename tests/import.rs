@@ -131,7 +131,7 @@ fn an_imported_volume_with_nfs_options_and_replicas_on_one_node_is_created_on_a_
 #[test]
 fn an_imported_fence_agent_that_no_package_has_is_named_in_the_hint() {
     let printed = import_and_apply(&CLUSTER_CONF.replace("fence_apc", "fence_homemade"), 3);
-    assert!(printed.contains("hint: Debian has no fence_homemade: install it on web1"), "{printed}");
+    assert!(printed.contains("hint: Debian has no fence_homemade: put it beside the spec"), "{printed}");
     assert!(!printed.contains("done"), "{printed}");
 }
 

@@ -43,9 +43,9 @@ pub(crate) fn all(nodes: &[&str]) -> [(&'static str, String); 3] {
         ),
         (title, line.to_owned()),
         (
-            "a management controller, a power switch or a hypervisor",
+            "a management controller; for a power switch or a hypervisor, see `bricklayer explain fenceDevices`",
             format!(
-                "fenceDevices:\n  power:\n    agent: fence_ipmilan # or fence_apc, fence_pve, fence_virsh\n    \
+                "fenceDevices:\n  power:\n    agent: fence_ipmilan\n    \
                  options: {{username: USER, lanplus: \"1\"}}\n    secrets: {{password: {{file: ./fence.password}}}}\n    \
                  perNode: {{{}}}",
                 for_each("{ip: ADDRESS", "}")
