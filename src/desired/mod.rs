@@ -7,6 +7,7 @@ pub(crate) mod brick_mounts;
 pub(crate) mod conditions;
 pub(crate) mod corosync_conf;
 pub(crate) mod database;
+pub(crate) mod fence_choices;
 pub(crate) mod fence_coverage;
 pub(crate) mod fence_ids;
 pub(crate) mod format;
@@ -55,7 +56,7 @@ pub use sections::controls::ControlsSpec;
 pub use sections::corosync::{Algorithm, Corosync, QuorumDevice, Start, Tls};
 pub use sections::exceptions::{Exception, Exceptions};
 pub use sections::failover_domains::FailoverDomain;
-pub use sections::fencing::{FenceDevice, FenceLevels, Fencing};
+pub use sections::fencing::{FenceDevice, FenceLevels, Fencing, SmartPlugs};
 pub use sections::hosts::Hosts;
 pub use sections::mounts::{Mount, MountState};
 pub use sections::nodes::{Addresses, NetworkAddress, Node};
@@ -70,6 +71,7 @@ pub use sections::tls::TlsSpec;
 pub use sections::transport::{SshSpec, TransportSpec};
 pub use sections::volumes::{Brick, Filesystem, Profile, Volume, VolumeState};
 pub use sections::watchdog::Watchdog;
+pub use sections::witness::Witness;
 
 /// The desired state of one cluster: its nodes, GlusterFS volumes and mounts, and highly available services.
 ///
@@ -77,7 +79,7 @@ pub use sections::watchdog::Watchdog;
 /// `status` list it. To remove an object, set its `state` to `absent`. No other key is needed then.
 ///
 /// Corosync and Pacemaker are configured only if the spec has one of the sections `corosync`, `quorumDevice`,
-/// `fenceDevices`, `fenceLevels`, `watchdog`, `failoverDomains` and `services`.
+/// `fenceDevices`, `fenceLevels`, `watchdog`, `witness`, `failoverDomains` and `services`.
 ///
 /// Paths of local files are relative to the spec. Durations have a unit: `500ms`, `20s` or `3m`. Unknown and duplicate
 /// keys are errors. The format is YAML 1.2, which has anchors and aliases, but no merge keys.
@@ -136,6 +138,10 @@ pub struct Spec {
     #[serde(default)]
     #[schemars(with = "BTreeMap<MountName, OrAbsent<Mount>>")]
     pub mounts: BTreeMap<MountName, Mount>,
+    /// Fencing by a smart plug for each node.
+    #[serde(default, skip_serializing)]
+    #[schemars(with = "Option<OrAbsent<SmartPlugs>>")]
+    pub(crate) smart_plugs: Option<SmartPlugs>,
     /// The fence devices, by name. They switch off lost nodes, so that other nodes can safely take over their services.
     #[serde(default)]
     #[schemars(with = "BTreeMap<FenceDeviceName, OrAbsent<FenceDevice>>")]
@@ -149,6 +155,10 @@ pub struct Spec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<OrAbsent<Watchdog>>")]
     pub watchdog: Option<Watchdog>,
+    /// A third computer that gives two nodes fencing without a fence device.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<OrAbsent<Witness>>")]
+    pub witness: Option<Witness>,
     /// Turns fencing off, for clusters whose data may be lost.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fencing: Option<Fencing>,
@@ -206,9 +216,11 @@ impl Spec {
             mounts: BTreeMap::new(),
             corosync: None,
             quorum_device: None,
+            smart_plugs: None,
             fence_devices: BTreeMap::new(),
             fence_levels: BTreeMap::new(),
             watchdog: None,
+            witness: None,
             fencing: None,
             failover_domains: BTreeMap::new(),
             accounts: BTreeMap::new(),
@@ -241,9 +253,11 @@ impl Spec {
             mounts: reader.objects("mounts", None),
             corosync: reader.optional("corosync"),
             quorum_device: reader.optional("quorumDevice"),
+            smart_plugs: reader.optional("smartPlugs"),
             fence_devices: reader.objects("fenceDevices", None),
             fence_levels: reader.objects("fenceLevels", None),
             watchdog: reader.optional("watchdog"),
+            witness: reader.optional("witness"),
             fencing: reader.optional("fencing"),
             failover_domains: reader.objects("failoverDomains", None),
             accounts: reader.optional("accounts").unwrap_or_default(),

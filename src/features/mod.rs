@@ -15,6 +15,7 @@ pub(crate) mod controls;
 pub(crate) mod database_storage;
 mod dependencies;
 mod directories;
+mod fence_agents;
 pub(crate) mod file_history;
 pub mod images;
 pub(crate) mod installations;
@@ -47,6 +48,7 @@ pub(crate) mod supervisor;
 pub mod tls;
 pub mod verify;
 pub mod watchdog;
+mod witness;
 
 use crate::bench::role::DatabaseBench;
 use crate::desired::Resource;
@@ -71,6 +73,7 @@ use containers::Containers;
 use controls::Controls;
 use database_storage::DatabaseStorage;
 use directories::Directories;
+use fence_agents::{OwnAgents, PlugAgent};
 use file_history::FileHistories;
 use images::Images;
 use ipv6::Ipv6;
@@ -95,6 +98,7 @@ use supervisor::checks::HealthChecks;
 use tls::Encryption;
 use tls::database::DatabaseTls;
 use verify::Verifications;
+use witness::WitnessVotes;
 
 macro_rules! database_parts {
     ($($part:ident),*) => {$(
@@ -154,7 +158,10 @@ impl Roles for SpecRoles {
             &Dependencies,
             &VolumeAccess,
             &Encryption,
+            &OwnAgents,
+            &PlugAgent,
             &Watchdogs,
+            &WitnessVotes,
             &Backups,
             &Verifications,
             &Migrations,
@@ -200,6 +207,7 @@ impl Roles for StateRoles {
             &HealthChecks,
             &Dependencies,
             &Rehearsals,
+            &PlugAgent,
         ],
         node_obstacles: &[
             database::misfit,
@@ -238,9 +246,12 @@ impl Roles for PlanRoles {
             &NfsServers,
             &MariadbServers,
             &OcfAgents,
+            &OwnAgents,
+            &PlugAgent,
             &Ipv6,
             &Encryption,
             &Watchdogs,
+            &WitnessVotes,
             &Supervisor,
             &Rehearsals,
             &Dependencies,
@@ -271,6 +282,7 @@ impl Roles for PlanRoles {
             &Ipv6,
             &Encryption,
             &Watchdogs,
+            &WitnessVotes,
             &StorageAddresses,
             &Backups,
             &Images,
@@ -290,6 +302,7 @@ impl Roles for PlanRoles {
             &FilesOfPrograms,
             &Dependencies,
         ],
+        fence_requirements: fence_agents::requirements,
         glusterd_awaits_restart: ipv6::planner::awaits_restart,
         is_own_file: installations::is_own_file,
         leftovers: &[postgresql::leftovers],
@@ -317,6 +330,7 @@ impl Roles for ReportRoles {
             &MariadbServers,
             &Ipv6,
             &Watchdogs,
+            &WitnessVotes,
             &Migrations,
             &FilesOfPrograms,
             &Containers,

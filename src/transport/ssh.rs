@@ -71,7 +71,6 @@ pub struct Login {
 /// Dropping this value closes the connections. A process that exits without dropping it must call [`Transport::close`].
 pub struct Ssh {
     nodes: BTreeMap<NodeName, NodeConnection>,
-    login: Login,
     /// Set if this machine is a node.
     node_key: Option<NodeKey>,
     // The directory of the connections' sockets. It must be dropped after the connections, so it comes after `nodes`.
@@ -87,6 +86,7 @@ struct NodeKey {
 
 struct NodeConnection {
     address: String,
+    login: Login,
     session: Mutex<Option<Arc<Session>>>,
     slots: Semaphore,
 }
@@ -96,6 +96,7 @@ impl Ssh {
     ///
     /// # Errors
     /// If the directory for the connections' sockets cannot be created.
+    #[expect(clippy::needless_pass_by_value, reason = "callers have no further use for the login")]
     pub fn new(login: Login, addresses: BTreeMap<NodeName, String>) -> io::Result<Self> {
         // The path of a socket has a maximum length, so the directory needs a short path. Only its owner can open it.
         let runtime_dir = std::env::var_os("XDG_RUNTIME_DIR").map(PathBuf::from).filter(|dir| dir.is_dir());
@@ -104,9 +105,16 @@ impl Ssh {
             .permissions(Permissions::from_mode(0o700))
             .tempdir_in(runtime_dir.unwrap_or_else(|| PathBuf::from("/tmp")))?;
         std::fs::write(control.path().join("config"), CONFIG)?;
-        let node = |address| NodeConnection { address, session: Mutex::default(), slots: Semaphore::new(MAX_SESSIONS) };
-        let nodes = addresses.into_iter().map(|(name, address)| (name, node(address))).collect();
-        Ok(Self { nodes, login, node_key: None, control })
+        let ssh = Self { nodes: BTreeMap::new(), node_key: None, control };
+        Ok(addresses.into_iter().fold(ssh, |ssh, (name, address)| ssh.with_host(name, address, login.clone())))
+    }
+
+    /// Adds a machine with its own login.
+    #[must_use]
+    pub fn with_host(mut self, name: NodeName, address: String, login: Login) -> Self {
+        let (session, slots) = (Mutex::default(), Semaphore::new(MAX_SESSIONS));
+        self.nodes.insert(name, NodeConnection { address, login, session, slots });
+        self
     }
 
     /// Adds a key and a file with host keys to those of the user. A new machine can then still be reached with these.
@@ -146,7 +154,7 @@ impl Ssh {
 
     async fn exchange(&self, node: &NodeConnection, batch: &Batch<'_>) -> Result<Reply, Failure> {
         let session = self.session(node).await?;
-        let client = self.client(&session, false, "sh");
+        let client = node.client(&session, false, "sh");
         exchange(client, batch).await.map_err(|e| Failure::Unreachable(format!("ssh cannot be started: {e}")))
     }
 
@@ -157,21 +165,21 @@ impl Ssh {
             return Ok(Arc::clone(session));
         }
         *current = None;
-        let session = Arc::new(self.connect(&node.address).await?);
+        let session = Arc::new(self.connect(node).await?);
         *current = Some(Arc::clone(&session));
         Ok(session)
     }
 
-    async fn connect(&self, address: &str) -> Result<Session, Failure> {
+    async fn connect(&self, NodeConnection { address, login, .. }: &NodeConnection) -> Result<Session, Failure> {
         // ssh gets the address as an argument, and must not read it as an option, a user or a URL.
         if address.is_empty() || address.starts_with('-') || address.contains(['@', '/']) {
             return Err(Failure::Unreachable(format!("`{address}` is not a valid address")));
         }
-        let builder = self.builder()?;
+        let builder = self.builder(login)?;
         match tokio::time::timeout(LOGIN_TIMEOUT, builder.connect(address)).await {
             Ok(Ok(session)) => Ok(session),
             Ok(Err(openssh::Error::Connect(error) | openssh::Error::Master(error))) => {
-                Err(self.connect_failure(address, &error.to_string()).await)
+                Err(self.connect_failure(address, login, &error.to_string()).await)
             }
             Ok(Err(error)) => Err(Failure::Unreachable(error.to_string())),
             Err(_) => Err(Failure::Unreachable(format!("the login took more than {} s", LOGIN_TIMEOUT.as_secs()))),
@@ -179,14 +187,14 @@ impl Ssh {
     }
 
     /// Finds the reason for a failed connection in the error output of ssh.
-    async fn connect_failure(&self, address: &str, stderr: &str) -> Failure {
+    async fn connect_failure(&self, address: &str, login: &Login, stderr: &str) -> Failure {
         let last_line = stderr.lines().rev().map(str::trim).find(|line| !line.is_empty());
         let last_line = last_line.unwrap_or("ssh printed no error message");
         let reason = last_line.strip_prefix("ssh: ").unwrap_or(last_line);
         let accept = format!(
             "`{}`, and accept the key if `ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub` on its console shows the same \
              fingerprint",
-            self.manual_login(address)
+            self.manual_login(address, login)
         );
         if stderr.contains("REMOTE HOST IDENTIFICATION HAS CHANGED") {
             let (host, file) = changed_entry(stderr).unwrap_or((address, "known_hosts"));
@@ -194,13 +202,13 @@ impl Ssh {
             Failure::Untrusted(format!(
                 "the key of {address} is not the one in {file}, so another machine may be using this address. If the node \
                  was reinstalled, run `ssh-keygen -R {host} -f {path}` and {accept}{}",
-                self.admission(address).await
+                self.admission(address, login).await
             ))
         } else if stderr.contains("Host key verification failed") {
-            let admission = self.admission(address).await;
+            let admission = self.admission(address, login).await;
             Failure::Untrusted(format!("no key of {address} is in known_hosts; run {accept}{admission}"))
         } else if reason.contains("Permission denied (") && self.node_key.is_some() {
-            Failure::Unreachable(format!("{}{}", reason.trim_end_matches('.'), self.admission(address).await))
+            Failure::Unreachable(format!("{}{}", reason.trim_end_matches('.'), self.admission(address, login).await))
         } else {
             Failure::Unreachable(reason.to_owned())
         }
@@ -209,7 +217,7 @@ impl Ssh {
     /// A further sentence on how a new machine admits this node. Empty on another computer.
     ///
     /// Root needs no key of its own for that. The line is the one that bricklayer writes, so a rotation replaces it.
-    async fn admission(&self, address: &str) -> String {
+    async fn admission(&self, address: &str, login: &Login) -> String {
         let Some(NodeKey { file, comment }) = &self.node_key else { return String::new() };
         #[allow(clippy::disallowed_methods)] // only this module may run programs
         let output = Process::new("ssh-keygen").args(["-y", "-P", "", "-f", file]).kill_on_drop(true).output().await;
@@ -218,14 +226,13 @@ impl Ssh {
         format!(
             ". A new machine also has to admit this node: as {} on {address}, run \
              `mkdir -p -m 700 ~/.ssh && echo {line} >>~/.ssh/authorized_keys`",
-            self.login.user.as_deref().unwrap_or("root")
+            login.user.as_deref().unwrap_or("root")
         )
     }
 
     /// The command with which a user logs in and accepts the key of a node. Unlike ssh-keyscan, it follows the user's ssh
     /// configuration, with its aliases, ports and jump hosts.
-    fn manual_login(&self, address: &str) -> String {
-        let login = &self.login;
+    fn manual_login(&self, address: &str, login: &Login) -> String {
         let known_hosts = login.known_hosts.as_ref().and_then(|file| as_option_value(file).ok()?.into_string().ok());
         let known_hosts = known_hosts.and_then(|file| quoted(&format!("UserKnownHostsFile={file}")));
         let options = [
@@ -237,8 +244,8 @@ impl Ssh {
         format!("ssh -o StrictHostKeyChecking=ask {}{address} true", options.into_iter().flatten().collect::<String>())
     }
 
-    fn builder(&self) -> Result<SessionBuilder, Failure> {
-        let Login { user, port, identity_file, known_hosts, sudo: _ } = &self.login;
+    fn builder(&self, login: &Login) -> Result<SessionBuilder, Failure> {
+        let Login { user, port, identity_file, known_hosts, sudo: _ } = login;
         let mut builder = SessionBuilder::default();
         builder
             .known_hosts_check(KnownHosts::Strict)
@@ -261,7 +268,9 @@ impl Ssh {
         }
         Ok(builder)
     }
+}
 
+impl NodeConnection {
     /// Builds the `ssh` command that runs `line` on the node over the open master connection.
     fn client(&self, session: &Session, has_terminal: bool, line: &str) -> Process {
         #[allow(clippy::disallowed_methods)] // only this module may run programs
@@ -275,9 +284,7 @@ impl Ssh {
         client.kill_on_drop(true);
         client
     }
-}
 
-impl NodeConnection {
     async fn forget_session(&self) {
         *self.session.lock().await = None;
     }
@@ -309,10 +316,11 @@ impl Transport for Ssh {
     ) -> BoxFuture<'a, Result<u8, Failure>> {
         async move {
             let unknown = || Failure::Unreachable(format!("{node} has no address"));
-            let session = self.session(self.nodes.get(node).ok_or_else(unknown)?).await?;
+            let node = self.nodes.get(node).ok_or_else(unknown)?;
+            let session = self.session(node).await?;
             let words = std::iter::once(command.program.name()).chain(command.args.iter().map(String::as_str));
             let words: Vec<String> = words.map(single_quoted).collect();
-            run_attached(self.client(&session, has_terminal, &words.join(" "))).await
+            run_attached(node.client(&session, has_terminal, &words.join(" "))).await
         }
         .boxed()
     }

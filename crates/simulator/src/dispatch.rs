@@ -1,7 +1,7 @@
 //! Runs programs on simulated machines: maps the name of each program to its fake, and adds its run time.
 
-use crate::corosync::{self, authkey, qdevice};
-use crate::fencing::{devices, sbd_script, stonith_admin};
+use crate::corosync::{self, authkey, qdevice, witness};
+use crate::fencing::{devices, sbd_script, smart_plugs, stonith_admin};
 use crate::gluster::cli::{self, peers};
 use crate::gluster::{self, brick_queries, brick_setup};
 use crate::host::{self, files, findmnt, ip, lease, lifecycle, logs, packages, queries, secrets, traces};
@@ -115,6 +115,7 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         verify::PROGRAM if world.nodes[node].files.contains_key(name) => verify::program,
         image::PROGRAM if world.nodes[node].files.contains_key(name) => image::jobs::start,
         image::history::PROGRAM if world.nodes[node].files.contains_key(name) => image::history::run,
+        smart_plugs::PROGRAM if world.nodes[node].files.contains_key(name) => smart_plugs::prepare,
         notify::PROGRAM if world.nodes[node].files.contains_key(name) => notify::test,
         rehearsal::PROGRAM if world.nodes[node].files.contains_key(name) => rehearsal::run,
         "query-image" => image::scripts::query,
@@ -222,6 +223,9 @@ fn cluster_fake(name: &str) -> Option<(Fake, Option<&'static str>)> {
         "corosync-quorumtool" => (corosync::tools::quorumtool, Some("corosync")),
         "corosync-qdevice-tool" => (qdevice::tool, Some("corosync-qdevice")),
         "certutil" => (qdevice::certutil, Some("corosync-qdevice")),
+        "witness-client" => (witness::client, None),
+        "witness-server" => (witness::server, None),
+        "remove-witness" => (witness::remove, None),
         "cibadmin" => (cibadmin::cibadmin, package),
         "crm_mon" => (crm_mon::crm_mon, package),
         "crm_attribute" => (crm_attribute::crm_attribute, package),

@@ -4,7 +4,9 @@
 //! A new key has the position of the short one, so that its errors point to a line that the user has written.
 
 mod backups;
+mod smart_plugs;
 mod storage;
+mod witness;
 
 use std::collections::BTreeSet;
 
@@ -28,6 +30,8 @@ pub(super) fn expand(root: &mut YamlNode) -> Expansion {
     if let YamlValue::Map(root) = &mut root.value {
         expansion.storage(root);
         expansion.backups(root);
+        expansion.smart_plugs(root);
+        expansion.witness(root);
     }
     expansion
 }
