@@ -13,7 +13,7 @@ query() {
   if has_key "$database" "$own"; then
     name=$(certutil -L -d "$database" -n "$own" | sed -n 's/^ *Subject: "CN=\(.*\)"$/\1/p' | head -n 1)
     end=$(expiry "$own")
-    authority_end=$(expiry "$ca")
+    authority_end=$(expiry "${ca:?}")
     printf 'cluster\t%s\nauthority\t%s\n' "$name" "$(authority "$database")"
     printf 'expires\t%s\nauthority-expires\t%s\n' "$end" "$authority_end"
   fi

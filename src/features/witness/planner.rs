@@ -161,9 +161,15 @@ impl WitnessState<'_> {
         if request.is_some() && qnetd.and_then(|it| it.signed.get(node.as_str())) == request {
             found.met(signed.clone());
         } else {
-            let (summary, command) = (format!("sign the key of {node}"), program::sign(&spec.cluster, node));
-            let step = Self::on_witness(&subject, Verb::Certify, summary, command).because(why.clone());
-            found.add_step(step.requires(requested).requires(self.is(SubjectState::Running)).provides(signed.clone()));
+            let (summary, place) =
+                (Sentence::new("have the witness sign the key").on(node), Place::On(Witness::machine()));
+            let step = Step::run(&subject, Verb::Certify, summary, place, program::sign(&spec.cluster, node));
+            found.add_step(
+                step.because(why.clone())
+                    .requires(requested)
+                    .requires(self.is(SubjectState::Running))
+                    .provides(signed.clone()),
+            );
         }
         let mut step =
             on_node(Verb::Install, "install the certificate for the witness", program::install(&spec.cluster, node));

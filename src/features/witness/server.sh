@@ -41,7 +41,7 @@ sign() {
   trap 'rm -rf -- "$work"' EXIT
   base64 -d >"$work/request"
   serial=$(($(od -An -N4 -tu4 /dev/urandom) / 2))
-  certutil -C -a -d "$database" -c "$ca" -m "$serial" -w -12 -v 1200 -i "$work/request" -o "$work/certificate"
+  certutil -C -a -d "$database" -c "${ca:?}" -m "$serial" -w -12 -v 1200 -i "$work/request" -o "$work/certificate"
   printf '%s %s %s\n' "$(authority "$database")" "$2" "$(checksum <"$work/request")" >"$work/all"
   certutil -L -a -d "$database" -n "$ca" >>"$work/all"
   mkdir -p -- "$signed/$1"

@@ -1,12 +1,9 @@
 //! Two nodes whose only fencing is a witness: its setup, its loss and replacement, and its removal.
 
-use std::time::Duration;
-
 use super::cluster::{Cluster, SMALL, assert_shows, replaced, report_text, validate, without_devices};
-use crate::model::{Allow, Health, NodeFailure, Request, Verdict};
+use crate::model::{Allow, Health, Intent, NodeFailure, Request, Verdict};
 use crate::simulation::lockstep::{apply_approved, describe, simulate};
 use crate::simulation::node;
-use crate::transport::simulated::Schedule;
 
 const LINE: &str = "witness: {host: 192.168.7.5}";
 const NODES: [&str; 2] = ["node01", "node02"];
@@ -45,12 +42,12 @@ fn assert_protected(cluster: &Cluster) {
 #[test]
 fn one_line_protects_nodes_without_a_watchdog_device_against_a_pulled_plug() {
     assert!(!validate(&office()).contains("warning"), "{}", validate(&office()));
-    let cluster = Cluster::blank(&office());
+    let cluster = Cluster::blank(&without_devices(LINE));
     cluster.change_nodes(|it| it.lacks_watchdog = true);
     change(&cluster, &Allow::default());
     assert_protected(&cluster);
     assert!(cluster.file("node01", "/etc/corosync/corosync.conf").unwrap().contains("tls: required"));
-    let (_, facts) = cluster.observe_with(&crate::model::Intent::default());
+    let (_, facts) = cluster.observe_with(&Intent::default());
     assert!(facts.iter().all(|(name, ..)| name.as_str() != "witness"), "a witness that votes needs no login");
 }
 
@@ -101,7 +98,7 @@ fn a_node_alone_runs_nothing_until_the_other_one_is_back() {
 
 #[test]
 fn a_new_witness_and_a_new_node_get_new_certificates() {
-    let mut cluster = small();
+    let mut cluster = Cluster::deployed(&office());
     cluster.sim.world().reinstall(&node("witness"));
     cluster.pass(60);
     change(&cluster, &Allow::default());
@@ -133,7 +130,7 @@ fn a_certificate_is_reported_and_renewed_before_it_expires() {
 
     let mut watch = cluster.clone();
     watch.copy.is_on_node_watch = true;
-    let (_, facts) = watch.observe_with(&crate::model::Intent { copy: watch.copy.clone(), ..Default::default() });
+    let (_, facts) = watch.observe_with(&Intent { copy: watch.copy.clone(), ..Intent::default() });
     assert!(facts.iter().all(|(name, ..)| name.as_str() != "witness"), "the nodes have no login there");
 
     change(&cluster, &Allow::default());
@@ -182,7 +179,7 @@ fn a_witness_serves_several_clusters_unless_they_have_the_same_name() {
     }
     second.assert_refused(&["already votes for another cluster with the name test"]);
     second.edit("cluster: test", "cluster: second");
-    let report = second.reconcile(None, Duration::from_secs(600), Schedule::none());
+    let report = second.apply();
     assert_eq!(report.verdict, Verdict::UpToDate, "{}", report_text(&report));
     assert!(report.done.iter().all(|it| !it.summary.contains("corosync-qnetd")));
     first.sim.world().clone_from(&second.sim.world());
@@ -202,6 +199,7 @@ fn a_mistake_in_the_section_is_one_error() {
     ];
     for (line, hint) in mistakes {
         let errors = validate(&without_devices(line));
-        assert!(errors.lines().filter(|it| it.starts_with("error")).count() == 1 && errors.contains(hint), "{errors}");
+        assert_eq!(errors.lines().filter(|it| it.starts_with("error")).count(), 1, "{errors}");
+        assert_shows(&errors, &[hint]);
     }
 }

@@ -180,8 +180,7 @@ fn separate_partitions(
 fn update_wait_for_all(world: &mut World, at: &NodeName) {
     let Some(corosync) = running_daemon(world, at).filter(|corosync| !corosync.saw_all) else { return };
     let saw_all = corosync.members.len() + quorum::device_votes(world, at) >= corosync.conf.wait_for_all_votes()
-        || (corosync.members.len() == corosync.conf.nodes().len()
-            && super::witness::awaits_only_nodes(&world.nodes[at]))
+        || (corosync.members.len() == corosync.conf.nodes().len() && super::qnetd::awaits_only_nodes(&world.nodes[at]))
         || corosync.members.keys().any(|member| running_daemon(world, member).is_some_and(|other| other.saw_all));
     if saw_all && let Some(corosync) = &mut world.node_mut(at).corosync {
         corosync.saw_all = true;

@@ -8,6 +8,7 @@ pub(crate) mod conf;
 pub(crate) mod daemon;
 pub(crate) mod membership;
 pub(crate) mod qdevice;
+mod qnetd;
 pub(crate) mod quorum;
 pub(crate) mod state;
 pub(crate) mod tools;

@@ -51,7 +51,7 @@ pub fn tool(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
     let state = |id: &u32| format!("{id}, State = {}", if members.contains(id) { "member" } else { "dead" });
     let quorum = all.iter().map(state).enumerate().fold(String::new(), lines);
     let ids = members.iter().map(u32::to_string).collect::<Vec<_>>().join(", ");
-    let connected = super::witness::is_connected(world, at);
+    let connected = super::qnetd::is_connected(world, at);
     let votes = device_votes(world, at) > 0;
     let polls = if votes { "Yes (cast vote)" } else { "Yes" };
     printed(format!(

@@ -40,6 +40,6 @@ pub(crate) fn device_votes(world: &World, at: &NodeName) -> usize {
 
 /// The members of a node's partition, if its `corosync-qdevice` is connected to the server.
 fn qdevice_partition<'w>(world: &'w World, at: &NodeName) -> Option<Vec<&'w NodeName>> {
-    let corosync = daemon::running_daemon(world, at).filter(|_| super::witness::is_connected(world, at))?;
+    let corosync = daemon::running_daemon(world, at).filter(|_| super::qnetd::is_connected(world, at))?;
     Some(world.nodes.keys().filter(|name| corosync.members.contains_key(*name)).collect())
 }

@@ -1,60 +1,22 @@
-//! Simulates corosync-qnetd on a machine of the world, and bricklayer's scripts for its certificates.
+//! Simulates bricklayer's scripts for the witness and its certificates.
 //!
 //! An authority and a key are random numbers, and a certificate is a line of words.
 
 use super::qdevice::CERTIFICATES;
+use super::qnetd::{AUTHORITY, DROP_IN, ISSUER, QNETD, is_connected, reaches, serves, words};
 use crate::host::owned;
 use crate::host::secrets::decoded;
 use crate::program::{Call, failed, printed, silent};
 use crate::systemd::jobs::run_job;
 use crate::systemd::names::QDEVICE;
-use crate::systemd::state::Active;
 use crate::world::node::Node;
 use crate::{NodeName, Output, World};
 
-const QNETD: &str = "corosync-qnetd.service";
-const AUTHORITY: &str = "/etc/corosync/qnetd/nssdb/cert9.db";
-const DROP_IN: &str = "/etc/systemd/system/corosync-qnetd.service.d/bricklayer.conf";
 const SIGNED: &str = "/var/lib/bricklayer/witness";
-/// The authority of a node's certificate, and when both expire.
-const ISSUER: &str = "/etc/corosync/qdevice/net/nssdb/issuer";
 /// The name of the cluster, and the key.
 const REQUEST: &str = "/etc/corosync/qdevice/net/nssdb.next/request.pem";
 /// The end of all certificates, in seconds since 1970.
 const EXPIRY: u64 = 4_900_000_000;
-
-fn words<'a>(node: &'a Node, path: &str) -> Vec<&'a str> {
-    node.files.get(path).map(|file| file.text.split_whitespace().collect()).unwrap_or_default()
-}
-
-fn serves(node: &Node) -> bool {
-    node.is_on() && node.units.get(QNETD).is_some_and(|unit| unit.active == Active::Active)
-}
-
-fn reaches(world: &World, at: &NodeName, server: &NodeName) -> bool {
-    serves(&world.nodes[server]) && world.reaches_over(at, server, None)
-}
-
-/// Whether the node's corosync-qdevice has a connection. A host that is no machine of the world accepts every node.
-pub(super) fn is_connected(world: &World, at: &NodeName) -> bool {
-    let node = &world.nodes[at];
-    let Some(daemon) = node.corosync.as_ref().and_then(|it| it.qdevice.as_ref()) else { return false };
-    let accepts = |server: &NodeName| {
-        let host = &world.nodes[server];
-        let is_trusted = match daemon.tls.as_str() {
-            "off" => !host.files.contains_key(DROP_IN),
-            _ => words(node, ISSUER).first() == words(host, AUTHORITY).first(),
-        };
-        reaches(world, at, server) && is_trusted
-    };
-    !world.qnetd_off && world.node_called(at, &daemon.host).is_none_or(accepts)
-}
-
-/// Whether the node ends `wait_for_all` once all nodes are members.
-pub(super) fn awaits_only_nodes(node: &Node) -> bool {
-    node.units.get("bricklayer-await-nodes.service").is_some_and(|unit| unit.wanted_by.is_some())
-        && node.files.contains_key("/usr/local/lib/bricklayer/await-nodes")
-}
 
 /// Simulates `witness-client`.
 pub fn client(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
@@ -157,6 +119,10 @@ fn query(world: &World, at: &NodeName, cluster: &str, authority: &str) -> String
 
 /// Simulates `remove-witness`.
 pub fn remove(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
-    owned::remove(world.node_mut(at), call.stdin);
+    let node = world.node_mut(at);
+    owned::remove(node, call.stdin);
+    if call.stdin.contains("/nssdb*\n") {
+        node.files.retain(|path, _| ![CERTIFICATES, ISSUER, REQUEST].contains(&path.as_str()));
+    }
     silent()
 }

@@ -230,9 +230,12 @@ async fn suggest_experiments(ui: &mut Ui, cluster: &mut dyn Cluster) {
     let suggestions = match &running {
         Some((service, _)) if cluster.spec().has_fencing() => {
             let relocate = command(&format!("service relocate {service} --to {node}"));
+            let is_slow = cluster.spec().watchdog_wait().is_some_and(|wait| wait.as_secs() > 30);
+            let (time, pass) =
+                if is_slow { ("three minutes", "simulate pass 3m") } else { ("a minute", "simulate pass 1m") };
             vec![
                 (format!("Cut the power of {node}, where service {service} runs:"), cut),
-                ("Skip a minute, in which the others take over:".to_owned(), command("simulate pass 1m")),
+                (format!("Skip {time}, in which the others take over:"), command(pass)),
                 (format!("See service {service} on another node:"), status),
                 (format!("Move it back to {node}:"), relocate),
             ]
