@@ -144,14 +144,16 @@ fn applications_use_a_folder_of_a_share_and_outlast_a_nas_that_hangs() {
         lab.sh(node, MOUNT);
     }
     guide.run("apply").exits(0);
-    shop.assert_both_sides_can_write("first");
-    shop.assert_users_keep_their_rights();
 
-    let samba = || lab.sh(shop.active(), "systemctl show --property=MainPID bricklayer-samba");
+    // Otherwise, the first scheduled backup would stop the applications during the checks below.
+    let samba = || NODES.map(|node| lab.sh(node, "systemctl show --property=MainPID bricklayer-samba"));
     let before = samba();
     guide.run("backup run nightly").exits(0);
     assert_eq!(samba(), before);
+    Shop::await_that("the shop runs again", RECOVERY, || lab.owner(NODES[0], "shop").is_some());
 
+    shop.assert_both_sides_can_write("first");
+    shop.assert_users_keep_their_rights();
     shop.await_export();
     shop.assert_a_nas_that_hangs_stops_no_move();
     shop.smb("ann", "rename Scans Earlier").exits(0);
