@@ -289,7 +289,7 @@ mod tests {
         assert_eq!((codes, templates::secret_files(&text).count()), (vec!["no-fencing"], 2), "{text}");
         for choice in text.split("\n## With ").skip(1) {
             let lines = choice.lines().skip(1).map_while(|line| line.strip_prefix("# "));
-            let lines = lines.collect::<Vec<_>>().join("\n").replace("ADDRESS", "10.0.5.2");
+            let lines = lines.collect::<Vec<_>>().join("\n").replace("ADDRESS", "10.0.5.3");
             assert_eq!(
                 spec::from_bytes("c.yaml", format!("{text}{lines}\n").into())
                     .findings

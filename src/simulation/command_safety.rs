@@ -124,6 +124,7 @@ pub fn risk_of(world: &World, node: &Machine, command: &Command) -> Risk {
         ("systemctl", ["disable", "sbd.service"])
         | ("/usr/local/lib/bricklayer/backup", [_, "configure" | "create"] | [_, "start", _, "stage", _])
         | ("/usr/local/lib/bricklayer/verify", ["schedule", ..])
+        | ("/usr/local/lib/bricklayer/plug", ["prepare"])
         | ("sbd", ["configure" | "load" | "find", ..]) => Risk::Safe,
         ("systemctl", [verb, ..]) if ["stop", "restart", "disable", "kill"].contains(verb) => Risk::Disruptive,
         (

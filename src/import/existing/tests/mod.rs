@@ -85,7 +85,10 @@ fn a_cluster_gives_a_valid_spec_with_everything_that_it_can_express() {
     let text = crate::spec::write(spec, &draft.comments);
     assert!(!text.contains("hunter"), "{text}");
     assert_eq!(draft.secrets.values().values().collect::<Vec<_>>(), ["hunter2"]);
-    assert_eq!(crate::spec::from_bytes("shop.yaml", text.into_bytes()).spec.as_ref(), Some(spec));
+    let mut read = crate::spec::from_bytes("shop.yaml", text.into_bytes()).spec.unwrap();
+    // One controller cannot switch two nodes.
+    assert_eq!(read.errors_if_new.drain(..).map(|it| it.code).collect::<Vec<_>>(), ["ignored-plugs"]);
+    assert_eq!(read, *spec);
 }
 
 #[test]

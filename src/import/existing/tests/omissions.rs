@@ -30,8 +30,9 @@ fn omitted(draft: &Draft) -> Vec<String> {
 fn a_cluster_that_the_spec_can_express_has_no_omissions() {
     let draft = with(&[]);
     assert_eq!(omitted(&draft), [""; 0]);
-    let codes: Vec<_> = check_all(&draft.spec).0.into_iter().map(|finding| finding.code).collect();
-    assert!(!codes.contains(&"missing-fence-option"), "`ipaddr` and `login` are `ip` and `username`");
+    let missing = check_all(&draft.spec).0.into_iter().filter(|finding| finding.code == "missing-fence-option");
+    let missing: Vec<_> = missing.filter(|finding| !finding.message.contains("a password")).collect();
+    assert_eq!(missing, [], "`ipaddr` and `login` are `ip` and `username`");
 }
 
 #[test]

@@ -25,7 +25,7 @@ fn only_fence_agents_are_accepted() {
 
 #[test]
 fn options_need_valid_names_and_single_line_values() {
-    let options = |more: &str| format!("options: {{ip: 192.168.8.1, username: root, {more}}}");
+    let options = |more: &str| format!("options: {{ip: 192.168.8.1, username: root, identity_file: /key, {more}}}");
     for (bad, code) in [
         ("-x: a", "bad-name"),
         ("'a b': a", "bad-name"),
@@ -54,7 +54,7 @@ fn options_need_valid_names_and_single_line_values() {
 #[test]
 fn secrets_must_be_references() {
     for name in ["password", "passwd", "snmp_priv_passwd", "secret_key", "apikey"] {
-        let options = format!("options: {{ip: 192.168.8.1, username: root, {name}: hunter2}}");
+        let options = format!("options: {{ip: 192.168.8.1, username: root, identity_file: /key, {name}: hunter2}}");
         assert_findings_after(OPTIONS, &options, &[&format!("inline-secret @ {name}: hunter2")]);
         let message = message(&[(OPTIONS, &options)], "inline-secret");
         assert!(message.contains("`secrets:`") && !message.contains("hunter2"), "{message}");
@@ -80,7 +80,7 @@ fn secrets_must_be_references() {
 #[test]
 fn every_node_needs_a_fence_device() {
     let per_node = "perNode: {node01: {ip: 10.9.0.1}, node02: {ip: 10.9.0.2}}";
-    let options = postgres_ha_with(&[(OPTIONS, "options: {username: root}"), (PLUGS, per_node)]);
+    let options = postgres_ha_with(&[(OPTIONS, "options: {username: root, identity_file: /key}"), (PLUGS, per_node)]);
     assert_eq!(findings_in(&options), [""; 0]);
     assert_findings_after(
         PLUGS,
@@ -112,7 +112,7 @@ fn two_nodes_cannot_share_an_outlet() {
 
 #[test]
 fn a_fence_device_must_not_run_on_the_node_that_it_fences() {
-    let at = |ip: &str| format!("options: {{ip: {ip}, username: root}}");
+    let at = |ip: &str| format!("options: {{ip: {ip}, username: root, identity_file: /key}}");
     for ip in ["192.168.8.11", "node01m", "node02h", "127.0.0.1", "localhost", "'::1'"] {
         assert_findings_after(OPTIONS, &at(ip), &[&format!("fence-device-on-its-node @ ip: {ip}")]);
     }
@@ -128,7 +128,7 @@ fn a_fence_device_must_not_run_on_the_node_that_it_fences() {
 
 #[test]
 fn fence_delays_are_reported_with_their_duration() {
-    let delay = |delay: &str| format!("options: {{ip: 192.168.8.1, username: root, {delay}}}");
+    let delay = |delay: &str| format!("options: {{ip: 192.168.8.1, username: root, identity_file: /key, {delay}}}");
     assert_findings_after(OPTIONS, &delay("pcmk_delay_base: 12s"), &["static-fence-delay @ pcmk_delay_base: 12s"]);
     let message = message(&[(OPTIONS, &delay("pcmk_delay_base: 12s"))], "static-fence-delay");
     assert!(message.contains("by 12 s"), "{message}");
@@ -154,7 +154,7 @@ fn fence_levels_only_accept_devices_that_can_fence_the_node() {
     assert_findings_after(DEVICES, &levels("node01: [[kvmhost01], []]"), &["empty-level @ node01"]);
     assert_findings_after(DEVICES, &levels("node01: [[kvmhost01], [kvmhost01]]"), &["duplicate-device @ kvmhost01"]);
     assert_findings_after(DEVICES, &levels("node01: kvmhost01"), &["wrong-type @ kvmhost01"]);
-    let only = "  pdu: {agent: fence_apc, options: {ip: 192.168.8.2, username: apc}, plugs: {node02: 2}}\n";
+    let only = "  pdu: {agent: fence_apc, options: {ip: 192.168.8.2, username: apc, identity_file: /key}, plugs: {node02: 2}}\n";
     let pdu = format!("{DEVICES}{only}fenceLevels: {{node01: [[kvmhost01, pdu]]}}\n");
     assert_findings_after(DEVICES, &pdu, &["level-cannot-fence @ pdu"]);
 }
@@ -182,7 +182,7 @@ fn an_invalid_fence_device_is_reported_only_once() {
 fn unknown_agents_and_options_are_warnings_with_a_suggestion() {
     assert_findings_after(AGENT, "agent: fence_virs", &["unknown-fence-agent @ agent: fence_virs"]);
     assert!(message(&[(AGENT, "agent: fence_virs")], "unknown-fence-agent").contains("did you mean `fence_virsh`?"));
-    let options = "options: {ip: 192.168.8.1, usrname: root}";
+    let options = "options: {ip: 192.168.8.1, usrname: root, identity_file: /key}";
     assert_findings_after(
         OPTIONS,
         options,

@@ -61,7 +61,7 @@ fn lockstep_requires_two_replicas_on_the_same_two_nodes() {
 fn lockstep_requires_fencing_and_a_strict_heal_gate() {
     let devices =
         &POSTGRES_HA[POSTGRES_HA.find("fenceDevices:").unwrap()..POSTGRES_HA.find("failoverDomains:").unwrap()];
-    assert_refused(&[(devices, "")], &["lockstep-fencing @ lockstep: true"]);
+    assert_refused(&[(devices, "fencing: {none: a test}\n")], &["lockstep-fencing @ lockstep: true"]);
     let open = ("    resources:", "    healGate: prefer\n    acceptDataLoss: a cache\n    resources:");
     assert_refused(&[open], &["lockstep-gate @ healGate: prefer"]);
 }
