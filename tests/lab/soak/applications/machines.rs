@@ -48,8 +48,8 @@ fn with_apparmor_three_applications_and_a_share_have_one_address() {
     office.fetch_authority();
     office.await_names();
     office.scan("before");
-    // This container has `no-new-privileges`.
-    let script = "grep enforce /proc/self/attr/current && { sleep 60 & kill $!; }";
+    // This container has `no-new-privileges`, so its profile is stacked with another one.
+    let script = "grep ^bricklayer-container- /proc/self/attr/current && { sleep 60 & kill $!; }";
     lab.sh(office.active(), &format!("podman exec bricklayer-web_chat sh -c '{script}'"));
 
     for round in ["first", "second"] {
