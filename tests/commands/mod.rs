@@ -6,6 +6,7 @@ mod folders;
 mod names;
 mod office;
 mod options;
+mod rounds;
 mod sections;
 
 use std::fs;

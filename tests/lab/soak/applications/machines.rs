@@ -67,7 +67,10 @@ fn with_apparmor_three_applications_and_a_share_have_one_address() {
     assert_eq!(office.certificates_issued(), 1);
 
     guide.edit("  web:\n", "  web:\n    state: absent\n");
+    let boots = || NODES.map(|node| lab.sh(node, "cat /proc/sys/kernel/random/boot_id"));
+    let before = boots();
     office.apply("--allow disruptive,destructive");
+    assert_eq!(boots(), before, "a removal gets no node fenced");
     for node in NODES {
         let traces = "podman ps --all --quiet; podman images --quiet; ls -d /glvol00/web /srv/web /etc/bricklayer/proxy
             ls -d /etc/bricklayer/compose/web /etc/systemd/system/bricklayer-*web*; true";
