@@ -48,8 +48,8 @@ fn with_apparmor_three_applications_and_a_share_have_one_address() {
     office.fetch_authority();
     office.await_names();
     office.scan("before");
-    // This container has `no-new-privileges`.
-    let script = "grep enforce /proc/self/attr/current && { sleep 60 & kill $!; }";
+    // This container has `no-new-privileges`, so its profile is stacked with another one.
+    let script = "grep ^bricklayer-container- /proc/self/attr/current && { sleep 60 & kill $!; }";
     lab.sh(office.active(), &format!("podman exec bricklayer-web_chat sh -c '{script}'"));
 
     for round in ["first", "second"] {
@@ -67,7 +67,10 @@ fn with_apparmor_three_applications_and_a_share_have_one_address() {
     assert_eq!(office.certificates_issued(), 1);
 
     guide.edit("  web:\n", "  web:\n    state: absent\n");
+    let boots = || NODES.map(|node| lab.sh(node, "cat /proc/sys/kernel/random/boot_id"));
+    let before = boots();
     office.apply("--allow disruptive,destructive");
+    assert_eq!(boots(), before, "a removal gets no node fenced");
     for node in NODES {
         let traces = "podman ps --all --quiet; podman images --quiet; ls -d /glvol00/web /srv/web /etc/bricklayer/proxy
             ls -d /etc/bricklayer/compose/web /etc/systemd/system/bricklayer-*web*; true";
