@@ -13,6 +13,8 @@ from .commands import run, try_run
 from .lockstep import DaemonReport
 
 ANSWER_SECONDS = 15
+# The IDs of the groups and constraints that hold removed resources until they have stopped.
+LEAVING = "bricklayer-leaving-"
 
 
 def has(element: Element, flag: str) -> bool:
@@ -47,6 +49,7 @@ class Cluster:
         self.has_dc = self.state.find("summary/current_dc[@present='true']") is not None
         self.has_quorum = self.state.find("summary/current_dc[@with_quorum='true']") is not None
         resources = self.state.findall("resources/group") + self.state.findall("resources/resource")
+        resources = [it for it in resources if not it.attrib["id"].startswith(LEAVING)]
         self.devices = [it for it in resources if is_fence_device(it)]
         self.services = {it.attrib["id"]: list(it.iter("resource")) for it in resources if not is_fence_device(it)}
 

@@ -136,9 +136,10 @@ impl PacemakerState {
         absent.map(|(name, _)| name).filter(move |name| is_removed(name.as_str()))
     }
 
-    /// The resources that are no longer in the CIB, and that Pacemaker has yet to stop.
+    /// The removed resources that Pacemaker has yet to stop.
     pub(crate) fn stopping_resources(&self) -> impl Iterator<Item = &ResourceState> {
-        self.state.resources.iter().filter(|it| it.removed && it.active && it.managed && !it.blocked)
+        let is_removed = |it: &ResourceState| it.removed || self.cib.leaving.resources().any(|id| id == it.id);
+        self.state.resources.iter().filter(move |it| is_removed(it) && it.active && it.managed && !it.blocked)
     }
 
     /// Whether a service with `state: absent` still runs, before or after it was removed from the CIB.

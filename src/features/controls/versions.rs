@@ -203,14 +203,14 @@ pub(super) fn record(cx: &PlanContext<'_>, name: Option<&VersionName>, found: &A
     match pacemaker.known().filter(|it| it.has_dc_with_quorum() && it.cib.saved_services().is_some()) {
         Some(PacemakerState { cib, .. }) if cib.own_property(PROPERTY) == name.as_deref() => None,
         Some(PacemakerState { cib, node, .. }) => {
-            let changed = pacemaker::with_own_property(&cib.configuration, PROPERTY, name.as_deref()).to_string();
-            let command = pacemaker::push(&changed, (cib.admin_epoch, cib.epoch));
+            let changed = pacemaker::with_own_property(&cib.configuration, PROPERTY, name.as_deref());
+            let command = cib.push(&changed);
             Some(step(Place::On(node.clone()), command).replacing(Some(cib.configuration.to_string())))
         }
         // The step is planned again once Pacemaker runs.
-        None if name.is_some() && found.is_planned(&configured) => {
-            Some(step(Place::AnyOf(Vec::new()), pacemaker::push("", (0, 0))).provisional_if(true).requires(configured))
-        }
+        None if name.is_some() && found.is_planned(&configured) => Some(
+            step(Place::AnyOf(Vec::new()), pacemaker::provisional_push("")).provisional_if(true).requires(configured),
+        ),
         None => None,
     }
 }

@@ -22,11 +22,13 @@ pub(super) fn assess(cx: &PlanContext<'_>, is_wanted: bool, found: &mut Assessme
     let configured = conditions::pacemaker_configured(cx.spec);
     let (place, command) = match PacemakerState::observed(cx).known() {
         Some(state @ PacemakerState { cib, .. }) if has_alert(&cib.configuration) != is_wanted => {
-            let changed = with_alert((*cib.configuration).clone(), is_wanted).to_string();
-            (RunningCluster { cx, pacemaker: state }.place(), pacemaker::push(&changed, (cib.admin_epoch, cib.epoch)))
+            let changed = with_alert((*cib.configuration).clone(), is_wanted);
+            (RunningCluster { cx, pacemaker: state }.place(), cib.push(&changed))
         }
         // The step is planned again once Pacemaker runs.
-        None if is_wanted && found.is_planned(&configured) => (Place::AnyOf(Vec::new()), pacemaker::push("", (0, 0))),
+        None if is_wanted && found.is_planned(&configured) => {
+            (Place::AnyOf(Vec::new()), pacemaker::provisional_push(""))
+        }
         _ => return,
     };
     let step = Step::run(&subject, verb, summary, place, command).because(why).in_lane(Lane::Cib);

@@ -230,7 +230,7 @@ impl Startup<'_, '_> {
     fn change_addresses(&mut self, moved: &StoredAddresses<'_>, PacemakerState { node, cib, .. }: &PacemakerState) {
         let (configuration, why) = moved.in_cib(cib);
         if !why.is_empty() {
-            let command = pacemaker::push(&configuration.to_string(), (cib.admin_epoch, cib.epoch));
+            let command = cib.push(&configuration);
             let step = self.phases.run(node, Verb::Configure, "change the addresses in Pacemaker", command);
             self.phases.then(SubjectState::Placed, vec![Step { why, ..step }.in_lane(Lane::Cib)]);
         }

@@ -33,7 +33,7 @@ impl Remains<'_> {
         for id in &enabled {
             configuration = pacemaker::with_meta(&configuration, id, &[(TARGET_ROLE, stopped)]);
         }
-        let command = pacemaker::push(&configuration.to_string(), (cib.admin_epoch, cib.epoch));
+        let command = cib.push(&configuration);
         let subject = subjects::cluster(self.cx.spec);
         let mut step = Step::run(&subject, Verb::Stop, "stop all services", Place::On(node.clone()), command);
         for name in enabled.into_iter().flat_map(ServiceName::new) {

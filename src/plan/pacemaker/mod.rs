@@ -108,7 +108,8 @@ fn configure_new(cx: &PlanContext<'_>, found: &mut Assessment) {
             fence_options::check_options(cx, node, &stage.changes, found);
         }
         let place = Place::AnyOf(cx.spec.nodes.keys().cloned().collect());
-        let step = push(cx, place, stage, (0, 0)).requires(conditions::has_dc(cx.spec));
+        let step =
+            push(cx, place, stage, pacemaker::provisional_push(&stage.after)).requires(conditions::has_dc(cx.spec));
         found.add_step(desired_services::add_requirements(cx, &stage.postponed, step).provisional_if(true));
     }
     for (name, service) in &cx.spec.services {
@@ -178,6 +179,9 @@ fn configure(cluster: &RunningCluster<'_>, found: &mut Assessment) {
         fence_options::check_options(cx, &pacemaker.node, &stage.changes, found);
     }
     cluster.apply(&stages, found);
+    if stages.is_empty() {
+        removed::delete_stopped(cluster, found);
+    }
     removed::await_stop(cluster, found);
     removed::await_unmounts(cluster, found);
     if stages.iter().all(|stage| stage.is_second) {

@@ -1,14 +1,30 @@
-//! The waits for services with `state: absent`. Pacemaker stops them only after they have left its configuration.
+//! The steps that follow the removal of a service or a resource, which [leaves](crate::tools::pacemaker::Leaving) the CIB
+//! only when it has stopped.
 
 use super::context::{POLL, RunningCluster};
 use crate::desired::{Spec, VolumeState, conditions, subjects};
-use crate::model::{Condition, NodeName, Step, Subject, SubjectKind, SubjectState, Verb, VolumeName};
+use crate::model::{Condition, Difference, Lane, NodeName, Step, Subject, SubjectKind, SubjectState, Verb, VolumeName};
 use crate::plan::planner::Assessment;
 use crate::tools::mount;
 
-/// The condition that no service with `state: absent` runs. Only a new service requires it.
+/// The condition that no removed resource runs.
 pub(super) fn stopped(spec: &Spec) -> Condition {
     subjects::cib(spec).is(SubjectState::FreeOfResources)
+}
+
+pub(super) fn delete_stopped(cluster: &RunningCluster<'_>, found: &mut Assessment) {
+    let RunningCluster { cx, pacemaker } = *cluster;
+    let why: Vec<_> = pacemaker.cib.leaving.resources().map(|id| Difference::ended(id, "stopped")).collect();
+    if why.is_empty() {
+        return;
+    }
+    let (subject, summary) = (subjects::cib(cx.spec), "delete the removed resources from Pacemaker");
+    let step = Step::run(&subject, Verb::Cleanup, summary, cluster.place(), pacemaker.cib.delete_leaving())
+        .in_lane(Lane::Cib)
+        .requires(conditions::has_dc(cx.spec));
+    let is_stopping = pacemaker.stopping_resources().next().is_some();
+    let step = if is_stopping { step.requires(stopped(cx.spec)).provisional_if(true) } else { step };
+    found.add_step(Step { why, part_of: Some(subject.step_id(Verb::Configure)), ..step });
 }
 
 /// A new service with the address of a removed one would be found running, and would then lose that address.
@@ -18,7 +34,7 @@ pub(super) fn await_stop(cluster: &RunningCluster<'_>, found: &mut Assessment) {
         return;
     }
     let subject = subjects::cib(cluster.cx.spec);
-    let mut wait = cluster.wait(&subject, Verb::Stop, "Pacemaker to stop the removed services".to_owned());
+    let mut wait = cluster.wait(&subject, Verb::Stop, "Pacemaker to stop the removed resources".to_owned());
     let removed = subject.is(SubjectState::Gone);
     if let Some(first) = found.steps.iter_mut().find(|step| step.id == subject.step_id(Verb::FirstConfigure)) {
         first.provides.push(removed.clone());

@@ -6,8 +6,8 @@ use super::{desired_services, impact};
 use crate::desired::fence_choices;
 use crate::desired::{Spec, conditions, pacemaker_ids, subjects};
 use crate::model::{
-    Cause, CibField, CibPart, Difference, FieldKind, Hazard, Lane, NodeName, Observed, PacemakerConfig, Place, Request,
-    Risk, ServiceName, Step, UnknownReason,
+    Cause, CibField, CibPart, Command, Difference, FieldKind, Hazard, Lane, NodeName, Observed, PacemakerConfig, Place,
+    Request, Risk, ServiceName, Step, UnknownReason,
 };
 use crate::observed::PlanContext;
 use crate::plan::planner::Assessment;
@@ -15,9 +15,8 @@ use crate::tools::fencing;
 use crate::tools::pacemaker::{self, ObjectChange};
 use crate::tools::xml::Element;
 
-/// The step that pushes one transaction to the CIB. It fails if the CIB's version is no longer `epochs` (`admin_epoch`,
-/// `epoch`).
-pub(super) fn push(cx: &PlanContext<'_>, place: Place, stage: &Stage, epochs: (u64, u64)) -> Step {
+/// The step that pushes one transaction to the CIB with `command`.
+pub(super) fn push(cx: &PlanContext<'_>, place: Place, stage: &Stage, command: Command) -> Step {
     let objects: Vec<&ObjectChange> = stage.changes.iter().filter(|change| !is_bookkeeping(change)).collect();
     let adopts = adopted_objects(&stage.changes);
     let summary = match objects[..] {
@@ -35,7 +34,6 @@ pub(super) fn push(cx: &PlanContext<'_>, place: Place, stage: &Stage, epochs: (u
         [one] => format!("configure {} in Pacemaker", one.object),
         _ => format!("configure {} objects in Pacemaker", objects.len()),
     };
-    let command = pacemaker::push(&stage.after, epochs);
     let step = Step::run(&subjects::cib(cx.spec), stage.verb(), summary, place, command)
         .replacing(Some(stage.before.clone()))
         .in_lane(Lane::Cib)
@@ -118,10 +116,8 @@ impl RunningCluster<'_> {
     }
 
     fn step(&self, stage: &Stage) -> Step {
-        let cib = &self.pacemaker.cib;
-        let place = Place::On(self.pacemaker.node.clone());
-        let epochs = (cib.admin_epoch, cib.epoch);
-        let step = push(self.cx, place, stage, epochs).requires(conditions::has_dc(self.cx.spec));
+        let command = self.pacemaker.cib.push(&stage.candidate);
+        let step = push(self.cx, self.place(), stage, command).requires(conditions::has_dc(self.cx.spec));
         if self.cx.intent.request.is_some() {
             step
         } else if step.hazards.contains(&Hazard::Fencing) {

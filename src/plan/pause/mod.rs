@@ -342,7 +342,7 @@ impl ServicePause<'_> {
 
     fn push(&self, verb: Verb, summary: String, configuration: &Element) -> Step {
         let PacemakerState { node, cib, .. } = self.pacemaker;
-        let command = pacemaker::push(&configuration.to_string(), (cib.admin_epoch, cib.epoch));
+        let command = cib.push(configuration);
         let step = Step::run(&subjects::service(self.name), verb, summary, Place::On(node.clone()), command);
         step.replacing(Some(cib.configuration.to_string()))
             .in_lane(Lane::Cib)

@@ -34,7 +34,7 @@ fn forget(cluster: &RunningCluster<'_>, name: &ServiceName, found: &mut Assessme
         saved.text()
     });
     let candidate = pacemaker::without_service(&cib.configuration, name.as_str(), saved.as_deref());
-    let command = pacemaker::push(&candidate.to_string(), (cib.admin_epoch, cib.epoch));
+    let command = cib.push(&candidate);
     let step = Step::run(&subject, Verb::Forget, format!("stop managing service {name}"), cluster.place(), command);
     if let Some(other) = shares_protection(cluster.cx.spec, name) {
         let because = format!(

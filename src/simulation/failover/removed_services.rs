@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::cluster::{Cluster, assert_shows, replaced, report_text};
 use crate::model::{Allow, Health, Intent, Report, Risk, Verdict};
+use crate::simulation::lockstep::{apply_approved, simulate};
 use crate::simulation::node;
 use crate::spec::templates;
 use crate::transport::simulated::{Fault, Schedule};
@@ -109,6 +110,22 @@ fn a_removed_service_keeps_its_data_until_a_run_allows_the_deletion() {
         cluster.set_spec(&spec(&format!("{OTHER}{}", wiki(SHARE))));
         converge(&cluster, &[]);
         assert!(bricks(&cluster).iter().all(|it| it.is_some() && !before.contains(it)));
+    }
+}
+
+#[test]
+fn removed_resources_stay_in_the_cib_until_they_have_stopped_in_their_order() {
+    let share_alone = format!("  wiki: {{storage: 1GiB, resources: [{{{SHARE}}}]}}\n");
+    for (rest, stops) in [(BARE, &["wiki-ip", "wiki-samba", "wiki-mount"][..]), (&share_alone, &["wiki-ip"])] {
+        let mut cluster = deployed();
+        cluster.set_spec(&spec(&format!("{OTHER}{rest}")));
+        let sim = simulate(cluster.sim.world().clone());
+        apply_approved(&sim, &cluster.spec, &Allow::all());
+        cluster.sim.world().clone_from(&sim.world());
+        let log = NODES.map(|name| cluster.change_node(name, |it| it.journal.events.clone())).concat();
+        let stopped = log.iter().filter_map(|(.., it)| it.split_once("stop operation for ")?.1.split(' ').next());
+        assert_eq!(stopped.filter(|it| it.starts_with("wiki-")).collect::<Vec<_>>(), stops);
+        assert!(!cluster.run("node01", "cibadmin -Q").contains("leaving"));
     }
 }
 

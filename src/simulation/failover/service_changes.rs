@@ -16,7 +16,7 @@ fn a_renamed_service_starts_after_the_old_one_has_stopped() {
     assert_eq!(report.verdict, Verdict::UpToDate, "{}", report_text(&report));
     let transactions: Vec<&str> =
         report.done.iter().map(|done| &*done.id.0).filter(|id| id.starts_with("cib/")).collect();
-    assert_eq!(transactions, ["cib/test/first/configure", "cib/test/configure"]);
+    assert_eq!(transactions, ["cib/test/first/configure", "cib/test/configure", "cib/test/cleanup"]);
     cluster.pass(60);
     let status = cluster.status_text();
     assert!(cluster.status().health == Health::Healthy && !status.contains("failed"), "{status}");

@@ -82,10 +82,11 @@ pub(crate) fn status(sim: &Simulated, spec: &Spec) -> Status {
 /// Runs only the steps of the first plan, as after a prompt. No command may fail, and the cluster must end up to date.
 #[track_caller]
 pub(crate) fn apply_approved(sim: &Simulated, spec: &Spec, allow: &Allow) {
-    let approval = Some(Approval::of(&plan(sim, spec, None)));
+    let (transport, intent) = (RecordingTransport::new(sim, spec), Intent { allow: Allow::all(), ..Intent::default() });
+    let first = with_paused_clock(observe(spec, &intent, &transport, &WorldClock(sim), &mut Facts::default()));
+    let approval = Some(Approval::of(&first));
     let options =
         ApplyOptions { spec, allow, owner: "first", limit: Duration::from_secs(600), request: None, approval };
-    let transport = RecordingTransport::new(sim, spec);
     let report = with_paused_clock(harness::apply(&transport, &options, |_| ())).expect("there are no faults");
     assert_eq!(report.verdict, Verdict::UpToDate, "{}\n{}", describe(&report.left), transport.log().transcript());
     assert_eq!(transport.log().problems(), [""; 0]);

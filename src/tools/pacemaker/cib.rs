@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use roxmltree::{Document, Node};
 
-use super::{DEADLINE, document};
+use super::{DEADLINE, Leaving, document};
 use crate::model::{Command, Output, PacemakerConfig, Program, Query, ReadError, Score};
 use crate::tools::xml::Element;
 
@@ -44,6 +44,8 @@ pub struct Cib {
     pub quorate: bool,
     /// The CIB's `<configuration>` element: cluster properties, nodes, resources and constraints.
     pub configuration: Arc<Element>,
+    /// The removed resources that the CIB keeps until they have stopped. `configuration` does not have them.
+    pub leaving: Leaving,
     /// The attributes of each node. Transient attributes, which a reboot clears, override permanent ones.
     pub attributes: BTreeMap<String, BTreeMap<String, String>>,
     /// The probes that found a program missing. `crm_mon` does not list them as failures.
@@ -67,8 +69,9 @@ pub fn cib() -> Query<Cib> {
 fn read_cib(output: &Output) -> Result<Cib, ReadError> {
     document(output, |document: &Document<'_>| {
         let root = document.root_element();
-        let configuration = root.children().find(|child| child.has_tag_name("configuration"));
         let missing = |name: &str| ReadError::Garbled(format!("a CIB without a valid `{name}`"));
+        let configuration = root.children().find(|child| child.has_tag_name("configuration"));
+        let mut configuration = configuration.map(Element::of).ok_or_else(|| missing("configuration"))?;
         let number = |name: &str| {
             let text = root.attribute(name).ok_or_else(|| missing(name))?;
             text.parse::<u64>().map_err(|_| missing(name))
@@ -83,9 +86,8 @@ fn read_cib(output: &Output) -> Result<Cib, ReadError> {
                 .flat_map(str::parse)
                 .collect(),
             quorate: root.attribute("have-quorum") == Some("1"),
-            configuration: configuration
-                .map(|node: Node<'_, '_>| Arc::new(Element::of(node)))
-                .ok_or_else(|| missing("configuration"))?,
+            leaving: Leaving::take(&mut configuration),
+            configuration: Arc::new(configuration),
             attributes: attributes(root),
             not_installed: not_installed(root),
         })

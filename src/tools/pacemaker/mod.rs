@@ -15,6 +15,7 @@ mod first_cib;
 pub mod gateway_rules;
 pub mod grouping;
 mod hold;
+mod leaving;
 mod meta;
 mod push;
 pub mod relations;
@@ -36,8 +37,9 @@ pub use crm_mon::{FailedOperation, FencingRecord, MemberState, PartitionState, R
 pub use fence_levels::{MAX_LEVELS, level_id};
 pub use first_cib::{has_run, seed};
 pub use hold::{Hold, HoldReason};
+pub use leaving::Leaving;
 pub use meta::with_meta;
-pub use push::{ActionKind, DryRun, PredictedAction, dry_run, push};
+pub use push::{ActionKind, DryRun, PredictedAction, dry_run, provisional_push};
 pub use render::{
     PROPERTIES, candidate, gate_id, link_attribute, location_id, with_measured_times, with_monitors, with_own_property,
     with_request, without_service,

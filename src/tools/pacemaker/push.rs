@@ -1,8 +1,8 @@
 //! Tests a new cluster configuration with Pacemaker's own simulation, and applies it.
 
-use super::{DEADLINE, check_status};
+use super::{Cib, DEADLINE, check_status};
 use crate::model::{Command, Output, Program, Query, ReadError, Script, script};
-use crate::tools::xml;
+use crate::tools::xml::{self, Element};
 
 /// Checks a new cluster configuration with `crm_verify` and `crm_simulate`, without applying it.
 const CHECK_CIB: Script = script!("check-cib", "candidate.sh", "check-cib.sh");
@@ -50,9 +50,27 @@ pub fn dry_run(configuration: &str) -> Query<DryRun> {
     Query { command: command.with_input(configuration), read }
 }
 
-/// Applies `configuration`. This fails if the CIB no longer has these epochs, because somebody else has changed it.
+impl Cib {
+    /// Applies the configuration `new`. This fails if somebody else has changed the CIB since it was read.
+    #[must_use]
+    pub fn push(&self, new: &Element) -> Command {
+        push(&self.leaving.added_to(&self.configuration, new).to_string(), (self.admin_epoch, self.epoch))
+    }
+
+    /// Deletes the [`leaving`](Self::leaving) resources, which must have stopped.
+    #[must_use]
+    pub fn delete_leaving(&self) -> Command {
+        push(&self.configuration.to_string(), (self.admin_epoch, self.epoch))
+    }
+}
+
+/// The command of a step that is planned again once Pacemaker runs. No CIB accepts it.
 #[must_use]
-pub fn push(configuration: &str, (admin_epoch, epoch): (u64, u64)) -> Command {
+pub fn provisional_push(configuration: &str) -> Command {
+    push(configuration, (0, 0))
+}
+
+fn push(configuration: &str, (admin_epoch, epoch): (u64, u64)) -> Command {
     let args = [admin_epoch.to_string(), epoch.to_string()];
     Command::changes(Program::Script(PUSH_CIB), args).within(DEADLINE * 3).with_input(configuration)
 }

@@ -181,6 +181,7 @@ fn a_new_service_gets_its_initial_role_and_keeps_later_changes() {
             not_installed: Vec::new(),
             admin_epoch: 0,
             epoch: 1,
+            leaving: super::Leaving::default(),
             quorate: true,
             configuration: configuration.clone().into(),
             attributes: BTreeMap::new(),

@@ -69,7 +69,7 @@ pub(super) fn push(
     (subject, verb, summary): (&Subject, Verb, String),
     configuration: &Element,
 ) -> Step {
-    let command = pacemaker::push(&configuration.to_string(), (cib.admin_epoch, cib.epoch));
+    let command = cib.push(configuration);
     Step::run(subject, verb, summary, Place::On(node.clone()), command)
         .replacing(Some(cib.configuration.to_string()))
         .in_lane(Lane::Cib)

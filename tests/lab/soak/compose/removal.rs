@@ -16,6 +16,9 @@ const NEIGHBOUR: &str = "services:
       - container: {name: stays, image: docker.io/example/shop:3}
 ";
 const SINGLE: &str = "      - container: {name: single, image: docker.io/example/shop:2}\n";
+/// The first process of a container ignores SIGTERM. Pacemaker would give a resource that it no longer knows only 20 s.
+const SLOW: &str = "services:\n  slow: {image: example/shop:1, entrypoint: sleep infinity, stop_grace_period: 25s}\n";
+const STOPS: &str = "journalctl --output=cat | sed -n 's/.*Result of stop operation for shop-\\(.*\\) on .*: /\\1 /p'";
 const INVENTORY: &str = "
     find /etc /srv /usr/local /var/lib/bricklayer /var/lib/glusterd/vols /var/lib/systemd/timers /run/bricklayer* -xdev \
       \\( -name controls -o -path '/srv/*/*' -o -path '/run/*/*/*' \\) -prune -o -print | grep -v '^/run/bricklayer/lease'
@@ -34,6 +37,8 @@ fn on_debian_12_a_removed_shop_leaves_no_trace_and_its_name_works_again() {
     let shop = Shop::new(Guide::on_bare_nodes(Release::Bookworm, "office.yaml"), PDU);
     let (guide, lab) = (&shop.guide, &shop.guide.lab);
     lab.shell("mkdir cache && echo 'services: {cache: {image: \"redis:7\"}}' >cache/compose.yaml").exits(0);
+    let compose = lab.path("shop/compose.yaml");
+    fs::write(&compose, fs::read_to_string(&compose).unwrap().replace("services:\n", SLOW)).unwrap();
     guide.edit("services:\n", NEIGHBOUR);
     guide.edit("      - compose: ./shop/compose.yaml\n", &format!("      - compose: ./shop/compose.yaml\n{SINGLE}"));
     let complete = fs::read_to_string(lab.path(guide.spec)).unwrap();
@@ -57,8 +62,10 @@ fn on_debian_12_a_removed_shop_leaves_no_trace_and_its_name_works_again() {
 
     deploy();
     let saved = BTreeSet::from_iter(shop.order());
+    let active = shop.active();
     set_shop("  shop: {state: absent}\n");
     guide.run("apply --allow disruptive").exits(0);
+    assert_eq!(lab.sh(active, STOPS), "container ok\ncompose ok\nip ok\nmount ok\n");
     guide.run("status").prints("shop still takes 1.0 GiB on node01").prints("apply --allow destructive");
     deploy();
     shop.assert_has(&saved);
