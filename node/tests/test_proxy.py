@@ -35,7 +35,7 @@ class Unit(unittest.TestCase):
         self.assertEqual((unit.LOADED.read_text(), self.closed.call_args.args), ("close 81\n", ([(81, [])],)))
 
     def test_only_an_orderly_stop_opens_the_ports(self):
-        for result, calls in ("signal", []), ("success", [mock.call([])]):
-            with mock.patch.dict(os.environ, SERVICE_RESULT=result):
+        for environment, calls in ({"SERVICE_RESULT": "success"}, []), ({"MAINPID": "7"}, [mock.call([])]):
+            with mock.patch.dict(os.environ, environment, clear=True):
                 unit.clean()
             self.assertEqual(self.closed.call_args_list, calls)

@@ -101,6 +101,6 @@ def reload() -> None:
 
 def clean() -> None:
     shutil.rmtree(STATE, ignore_errors=True)
-    # After a crash, the programs behind the proxy still run.
-    if os.environ.get("SERVICE_RESULT") == "success":
+    # After a crash, the programs behind the proxy still run. systemd sets this only if it stops a Caddy that is alive.
+    if os.environ.get("MAINPID"):
         firewall.close([])

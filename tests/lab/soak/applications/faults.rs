@@ -109,6 +109,14 @@ impl Office {
         );
     }
 
+    fn assert_apply_replaces_a_damaged_certificate(&self) {
+        let damage = "truncate -s 100 /etc/bricklayer/tls/proxy.pem; systemctl reload bricklayer-proxy";
+        self.guide.lab.sh(self.active(), damage);
+        self.await_that("it is reported", || self.guide.run("status -v").stdout.contains("apply` issues a new one"));
+        self.guide.run("apply").exits(0);
+        self.await_pages();
+    }
+
     /// The stored certificate gets a successor that has almost expired.
     fn assert_acme_renews(&self) {
         let (lab, before) = (&self.guide.lab, self.certificates_issued());
@@ -137,6 +145,7 @@ fn certificates_are_renewed_and_outlast_faults() {
     assert_eq!(office.certificates_issued(), 1, "a certificate outlasts a power cut right after `apply`");
     office.assert_the_plain_port_stays_closed();
     office.assert_renewals_reach_the_clients();
+    office.assert_apply_replaces_a_damaged_certificate();
     office.assert_acme_renews();
 
     // A power cut while Caddy writes leaves such files.
@@ -148,8 +157,9 @@ fn certificates_are_renewed_and_outlast_faults() {
     assert_eq!(office.certificates_issued(), 3);
 
     let active = office.active();
+    // Caddy has the same exit status after this signal as after a panic.
     office.assert_the_plain_port_is_closed_during(|| {
-        lab.sh(active, "systemctl kill --signal=KILL bricklayer-proxy");
+        lab.sh(active, "systemctl kill --signal=QUIT bricklayer-proxy");
         office.await_pages();
     });
 
