@@ -8,7 +8,7 @@ use std::net::IpAddr;
 use super::sections::controls::ControlsSettings;
 use super::sections::services::StorageSections;
 use super::{Brick, FailoverDomain, Mount, Resource, Service, ServiceState, Spec, Volume, VolumeState};
-use crate::model::{FileContents, MountName, NodeName, SecretRef, ServiceName, VolumeName, canonical_host};
+use crate::model::{FileContents, MountName, NodeName, Relation, SecretRef, ServiceName, VolumeName, canonical_host};
 use crate::tools::gluster_options;
 use crate::tools::gluster_options::special::{TLS, TLS_FILES};
 
@@ -25,15 +25,33 @@ impl Spec {
 
     /// The service that chooses the node of `name`: the end of its chain of `with`.
     pub(crate) fn first_leader<'a>(&'a self, name: &'a ServiceName) -> &'a ServiceName {
-        let chain = std::iter::successors(Some(name), |it| self.services.get(*it)?.with.as_ref());
-        // A circle is an error of its own.
-        chain.take(self.services.len() + 1).last().unwrap_or(name)
+        self.services.get(name).and_then(|service| self.leaders(service).last()).unwrap_or(name)
+    }
+
+    /// The services that `service` follows through `with`, the nearest first. A circle is an error of its own.
+    fn leaders<'a>(&'a self, service: &'a Service) -> impl Iterator<Item = &'a ServiceName> {
+        let chain = std::iter::successors(service.with.as_ref(), |it| self.services.get(*it)?.with.as_ref());
+        chain.take(self.services.len())
+    }
+
+    /// Whether a chain of these relations leads from `service` to `other`.
+    pub(crate) fn depends(&self, service: &Service, relations: &[Relation], other: &ServiceName) -> bool {
+        let (mut reached, mut left) = (BTreeSet::new(), vec![service]);
+        while let Some(service) = left.pop() {
+            let next = service.relations().filter(|(it, name)| relations.contains(it) && reached.insert(*name));
+            left.extend(next.filter_map(|(_, name)| self.services.get(name)));
+        }
+        reached.contains(other)
+    }
+
+    /// Whether `name` can start after `other` without a circle of dependencies.
+    pub(crate) fn can_start_after(&self, name: &ServiceName, other: &ServiceName) -> bool {
+        !self.depends(&self.services[other], &[Relation::With, Relation::After], name)
     }
 
     /// The addresses of all services that `service` follows through `with`.
     pub(crate) fn addresses_of_leaders<'a>(&'a self, service: &'a Service) -> impl Iterator<Item = IpAddr> {
-        let chain = std::iter::successors(Some(service), |it| self.services.get(it.with.as_ref()?));
-        chain.take(self.services.len()).skip(1).flat_map(Service::addresses).map(|it| it.address)
+        self.leaders(service).filter_map(|it| self.services.get(it)).flat_map(Service::addresses).map(|it| it.address)
     }
 
     /// Whether the service in `with` follows `service` too. Those behind the proxy did not choose to give way.

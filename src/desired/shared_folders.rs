@@ -5,26 +5,16 @@ use std::path::Path;
 
 use super::resources::application::{VolumeKind, normalized};
 use super::rules::services::all_resources;
-use super::{Resource, Service, Spec};
+use super::{Resource, Spec};
 use crate::model::{Relation, ServiceName};
 
 const ALL: [Relation; 3] = [Relation::With, Relation::After, Relation::ApartFrom];
-
-/// Whether a chain of these relations leads from `service` to `other`.
-pub(crate) fn depends(spec: &Spec, service: &Service, relations: &[Relation], other: &ServiceName) -> bool {
-    let (mut reached, mut left) = (BTreeSet::new(), vec![service]);
-    while let Some(service) = left.pop() {
-        let next = service.relations().filter(|(relation, name)| relations.contains(relation) && reached.insert(*name));
-        left.extend(next.filter_map(|(_, name)| spec.services.get(name)));
-    }
-    reached.contains(other)
-}
 
 /// Starts each application after the shares that it uses, and on their node. If other keys rule that out, the rule for
 /// the paths of containers reports it.
 pub(crate) fn add_dependencies(spec: &mut Spec) {
     for (user, owner) in users_and_owners(spec) {
-        if depends(spec, &spec.services[&owner], &[Relation::With, Relation::After], &user) {
+        if !spec.can_start_after(&user, &owner) {
             continue;
         }
         let [own, other] = [&user, &owner].map(|it| spec.first_leader(it).clone());
@@ -37,7 +27,7 @@ pub(crate) fn add_dependencies(spec: &mut Spec) {
             };
             spec.services.entry(follower.clone()).and_modify(|it| it.with = Some(leader.clone()));
         }
-        if !depends(spec, &spec.services[&user], &[Relation::After], &owner) {
+        if !spec.depends(&spec.services[&user], &[Relation::After], &owner) {
             spec.services.entry(user).and_modify(|it| _ = it.after.insert(owner));
         }
     }
@@ -50,7 +40,7 @@ fn can_follow(spec: &Spec, name: &ServiceName, leader: &ServiceName) -> bool {
             && own.apart_from.is_empty()
             && (own.gateway.is_none() || own.gateway == leader.gateway)
             && spec.eligible_nodes(leader).iter().all(|it| nodes.contains(it))
-            && !depends(spec, leader, &ALL, name)
+            && !spec.depends(leader, &ALL, name)
     })
 }
 

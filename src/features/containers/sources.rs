@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 
 use crate::desired::resources::application::{SYSTEM_PATHS, VolumeKind, normalized, relative_twin};
 use crate::desired::rules::services::{ServiceResource, all_resources};
-use crate::desired::shared_folders::depends;
 use crate::desired::{Mount, MountState, Resource, Service, Spec, Volume};
 use crate::model::{Findings, MountName, Relation, ServiceName, SpecPath};
 
@@ -54,7 +53,7 @@ fn owner<'a>(spec: &'a Spec, mount: &MountName) -> Option<(&'a ServiceName, &'a 
 fn is_usable(spec: &Spec, entry: &ServiceResource<'_>, mount: &MountName) -> bool {
     let follows = |owner| {
         spec.first_leader(entry.service_name) == spec.first_leader(owner)
-            && depends(spec, entry.service, &[Relation::After], owner)
+            && spec.depends(entry.service, &[Relation::After], owner)
     };
     lists(&entry.service.resources[..entry.index], mount)
         || entry.service.needs_mounts.contains(mount)
@@ -92,9 +91,9 @@ fn conflict(spec: &Spec, entry: &ServiceResource<'_>, path: &Path) -> Option<(St
         ),
         Some((other, its)) => {
             let can_follow = entry.service.with.as_ref().is_none_or(|it| it == other)
-                && !depends(spec, its, &[Relation::With, Relation::After, Relation::ApartFrom], service);
+                && !spec.depends(its, &[Relation::With, Relation::After, Relation::ApartFrom], service);
             let is_beside = spec.first_leader(service) == spec.first_leader(other)
-                && !depends(spec, its, &[Relation::With, Relation::After], service);
+                && !spec.depends(its, &[Relation::With, Relation::After], service);
             let hint = match (is_inside, can_follow) {
                 (false, _) => "mount only the folders that the container needs".to_owned(),
                 _ if is_beside => format!("add {other} to `after` of service {service}"),

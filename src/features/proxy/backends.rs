@@ -10,9 +10,8 @@ use super::lookups::proxies;
 use crate::desired::resources::application::AppContainer;
 use crate::desired::resources::ports::PortMapping;
 use crate::desired::resources::proxy::{Backend, PORTS};
-use crate::desired::shared_folders::depends;
 use crate::desired::{Resource, Service, ServiceState, Spec};
-use crate::model::{Findings, Relation, ServiceName, SpecPath};
+use crate::model::{Findings, ServiceName, SpecPath};
 
 /// A message and its hint.
 type Mistake = (String, String);
@@ -40,9 +39,8 @@ pub(in crate::features) fn connect(spec: &mut Spec, findings: &mut Findings) {
         connect_service(name, service, address, findings);
     }
     let others = spec.present_services().filter(|(name, it)| **name != leader && has_open_port(it));
-    let can_wait =
-        |name: &&ServiceName| !depends(spec, &spec.services[&leader], &[Relation::With, Relation::After], name);
-    for name in others.map(|(name, _)| name).filter(can_wait).cloned().collect::<Vec<_>>() {
+    for name in others.map(|(name, _)| name).filter(|it| spec.can_start_after(it, &leader)).cloned().collect::<Vec<_>>()
+    {
         spec.services.entry(name).and_modify(|it| _ = it.after.insert(leader.clone()));
     }
 }

@@ -10,7 +10,6 @@ use super::settings;
 use crate::desired::resources::Proxy;
 use crate::desired::resources::proxy::CertificateSource;
 use crate::desired::rules::services::ServiceResource;
-use crate::desired::shared_folders::depends;
 use crate::desired::{Resource, Service, Spec, TlsSpec};
 use crate::model::{Findings, Relation, ServiceName, SpecPath};
 
@@ -63,7 +62,7 @@ fn check_order(spec: &Spec, proxy: &ServiceResource<'_>, service: (&ServiceName,
     let has_program = |it: &Resource| is_program(it) || matches!(it, Resource::Compose(_));
     let (at, hint) = if name == proxy.service_name && service.resources[..proxy.index].iter().any(has_program) {
         (proxy.path.clone(), "list `proxy` before the programs of this service".to_owned())
-    } else if name != proxy.service_name && !depends(spec, service, &[Relation::After], proxy.service_name) {
+    } else if name != proxy.service_name && !spec.depends(service, &[Relation::After], proxy.service_name) {
         let hint = format!("let service {} run neither `with` nor `after` service {name}", proxy.service_name);
         (SpecPath::of(["services"]).at(name).at("https"), hint)
     } else {
