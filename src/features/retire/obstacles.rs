@@ -105,7 +105,7 @@ fn failed_fencing(node: &RetiredNode<'_>) -> Option<Blocked> {
         .find(|event| event.target == name.as_str() && event.status != "pending")
         .filter(|it| it.status == "failed")?;
     let hint = format!("check that it has no power, then run {}", node.cx.suggest(Next::ConfirmOff(name)));
-    Some(Blocked::new(Cause::Unknown, format!("{name} could not be fenced, so it may still run services"), hint))
+    Some(Blocked::new(Cause::Refused, format!("{name} could not be fenced, so it may still run services"), hint))
 }
 
 /// The remaining members need the old quorum until they have reloaded `corosync.conf`.
