@@ -1,19 +1,21 @@
 """Tests the fence agent for smart plugs and the proof by their meters, with the plugs of the lab on loopback."""
 
 import io
+import math
 import socket
 import sys
 import tempfile
 import threading
-import time
 import unittest
 from collections.abc import Iterator
 from contextlib import contextmanager, redirect_stderr, redirect_stdout
 from json import dumps
 from pathlib import Path
+from types import SimpleNamespace
 from unittest.mock import patch
 from xml.etree import ElementTree
 
+from bricklayer_node.commands import within
 from bricklayer_node.plug import agent, cli, connection, proof, records
 
 sys.path.append(str(Path(__file__).parents[2] / "tests/lab"))
@@ -37,6 +39,28 @@ class Computer:
         return self.fault
 
 
+class Clock:
+    """The time of the agent and of the plugs. It passes only while the agent sleeps."""
+
+    def __init__(self) -> None:
+        self.now, self.timers = 0.0, []
+
+    def monotonic(self) -> float:
+        return self.now
+
+    def sleep(self, seconds: float) -> None:
+        self.now += seconds
+        for timer in [it for it in self.timers if it.end <= self.now]:
+            self.timers.remove(timer)
+            timer.expire()
+
+    def timer(self, seconds, function, arguments) -> SimpleNamespace:
+        timer = SimpleNamespace(end=self.now + seconds, expire=lambda: function(*arguments))
+        timer.start = lambda: self.timers.append(timer)
+        timer.cancel = lambda: setattr(timer, "end", math.inf)
+        return timer
+
+
 class PlugTest(unittest.TestCase):
     def set_up(self, kind: str) -> None:
         self.doCleanups()
@@ -54,10 +78,11 @@ class PlugTest(unittest.TestCase):
         self.glusterd.bind(("127.0.0.1", 0))
         (self.folder / "password").write_text(PASSWORD + "\n")
         self.spec = {name: self.options(name) for name in self.plugs}
-        times = {"OFF_SECONDS": 1, "DRAIN_SECONDS": 0.2, "POLL_SECONDS": 0.02, "PROBE_SECONDS": 0.1}
+        self.clock = Clock()
         for patched in (
-            patch.multiple(agent, GLUSTERD_PORT=self.glusterd.getsockname()[1], **times),
-            patch.multiple(connection, ANSWER_SECONDS=0.5, PAUSE_SECONDS=0),
+            patch.multiple(agent, GLUSTERD_PORT=self.glusterd.getsockname()[1], time=self.clock, PROBE_SECONDS=0.01),
+            patch("threading.Timer", self.clock.timer),
+            patch.multiple(connection, ANSWER_SECONDS=30, PAUSE_SECONDS=0),
             patch.multiple(records, SETTINGS=self.folder / "settings", RECORDS=self.folder / "records"),
             patch.multiple(proof, PHASE_SECONDS=0, LOCK=self.folder / "lock", was_busy=lambda _: False),
         ):
@@ -105,7 +130,7 @@ class PlugTest(unittest.TestCase):
             self.prepare()
             self.assertEqual([self.fence("status"), self.fence("reboot")], [(0, "Status: ON\n"), (0, "")])
             self.assertFalse(self.computers["b"].has_power)
-            self.plugs["b"].timer.join()
+            self.clock.sleep(agent.OFF_SECONDS)
             self.assertEqual([(it.has_power, it.cuts) for it in self.computers.values()], [(True, 0), (True, 1)])
 
     def test_off_stays_off_and_a_reboot_switches_such_a_plug_on(self) -> None:
@@ -124,9 +149,8 @@ class PlugTest(unittest.TestCase):
     def test_a_plug_that_is_stuck_or_silent_or_on_again_too_early_is_no_success(self) -> None:
         for _ in self.each_kind():
             self.prepare()
-            self.plugs["b"].auto_on = 0.05
-            with patch.object(agent, "DRAIN_SECONDS", 0.6):
-                self.assertEqual(self.fence("off")[0], 1)
+            self.plugs["b"].auto_on = 2
+            self.assert_fails(self.fence("off"), "was on again")
             self.computers["b"].fault = "stuck"
             self.assertEqual(self.fence("reboot")[0], 1)
             self.computers["b"].fault = "silent"
@@ -137,7 +161,8 @@ class PlugTest(unittest.TestCase):
         self.set_up("shelly2")
         self.prepare()
         self.glusterd.listen()
-        self.assert_fails(self.fence("reboot"), "is off, but b still runs")
+        with patch.object(agent, "PROBE_SECONDS", 30):
+            self.assert_fails(self.fence("reboot"), "is off, but b still runs")
 
     def test_swapped_plugs_are_found_and_never_switched(self) -> None:
         for _ in self.each_kind():
@@ -189,10 +214,13 @@ class PlugTest(unittest.TestCase):
 
     def test_the_load_uses_the_processors_and_leaves_no_process(self) -> None:
         children = Path(f"/proc/self/task/{threading.get_native_id()}/children")
+
+        def states() -> set[str]:
+            return {Path(f"/proc/{pid}/stat").read_text().split()[2] for pid in children.read_text().split()}
+
         with proof.processor_load():
-            time.sleep(0.1)
-            states = {Path(f"/proc/{pid}/stat").read_text().split()[2] for pid in children.read_text().split()}
-        self.assertEqual((states, children.read_text()), ({"R"}, ""))
+            self.assertTrue(within(30, lambda: states() == {"R"}))
+        self.assertEqual(children.read_text(), "")
 
     def test_the_metadata_is_xml(self) -> None:
         self.assertEqual(len(ElementTree.fromstring(agent.metadata()).findall("*/parameter")), len(agent.OPTIONS))
