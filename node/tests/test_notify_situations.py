@@ -118,6 +118,16 @@ For details, run `bricklayer status db.yaml` in the folder of the spec.
         self.assertRegex(text, r"^db: service01 is running on node0. \(a disk of node02 is failing\)\nAT RISK: ")
         self.assertIn("Type this on node02, as root:\n\n    dmesg ", text)
 
+    def test_a_lost_witness(self):
+        (self.folder / "corosync.conf").write_text("quorum {\n  device {\n    model: net\n")
+        listing = Path("tests/samples/93-quorum-device-lost/corosync-qdevice-tool.txt").read_text()
+        checks = {"run": lambda *_, **__: listing, "COROSYNC_CONF": self.folder / "corosync.conf"}
+        with patch.multiple("bricklayer_node.notify.node_checks", **checks):
+            findings = list(NodeChecks(SITE, running(), {}).witness())
+        text = self.message("lost-witness", running(), findings * 2)
+        self.assertRegex(text, r"^db: service01 is running on node0. \(the witness admin does not answer\)\nAT RISK: ")
+        self.assertNotIn("Other problems", text)
+
     def test_a_full_storage(self):
         text = self.message("full-storage", running(), full_storage(running(), 0), ON_NODE)
         self.assertIn("db: service01 cannot save changes (the storage of service01 is full)\nDOWN: ", text)

@@ -115,7 +115,7 @@ mod tests {
         assert_eq!(of(&format!(r#"{{"resources": [{ip}]}}"#)), [Endpoint::Text("fd00::7".into())]);
         let nfs = r#"{"nfs": {"exports": {"home": {"path": "/srv/home"}}}}"#;
         assert_eq!(
-            of(&format!(r#"{{"https": {{"wiki.lan": 80}}, "resources": [{nfs}, {ip}]}}"#)),
+            of(&format!(r#"{{"https": {{"wiki.lan": "80"}}, "resources": [{nfs}, {ip}]}}"#)),
             [Endpoint::Link("https://wiki.lan".into()), Endpoint::Text("[fd00::7]:/home".into())]
         );
     }

@@ -25,6 +25,10 @@ impl Advice {
                 "too few servers are in contact with each other".to_owned(),
                 physical("check the power of all servers, and the network between them".to_owned()),
             ),
+            Fault::NoWitness { host } => (
+                format!("the witness {host} does not answer"),
+                run("reboot no server meanwhile; check its power and its network, and set it up if it is new", "apply"),
+            ),
             Fault::NoManager => ("the cluster software is not running".to_owned(), run("start it", "apply")),
             Fault::Failed { service, reason } => (
                 format!("service {service} has failed: {reason}"),

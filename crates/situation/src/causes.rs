@@ -38,7 +38,7 @@ fn rank(fault: &Fault) -> u8 {
         Fault::NoQuorum | Fault::NoManager | Fault::Waiting { .. } => 4,
         Fault::Stopped { .. } => 5,
         Fault::Node { .. } => 6,
-        Fault::DiskFailing { .. } => 7,
+        Fault::NoWitness { .. } | Fault::DiskFailing { .. } => 7,
         Fault::StorageFull { .. } | Fault::DiskFull { .. } => 8,
         Fault::BrickDown { .. } | Fault::Crashed { .. } => 9,
         Fault::BackupFails { .. } => 10,
@@ -99,7 +99,7 @@ fn is_alike(one: &Problem, other: &Problem) -> bool {
             backup == second || reason == second_reason
         }
         (Fault::Stale { .. }, Fault::Stale { .. }) | (Fault::Waiting { .. }, Fault::Waiting { .. }) => true,
-        (Fault::StorageFull { .. } | Fault::DiskFull { .. }, _) => one.fault == other.fault,
+        (Fault::StorageFull { .. } | Fault::DiskFull { .. } | Fault::NoWitness { .. }, _) => one.fault == other.fault,
         _ => one == other,
     }
 }

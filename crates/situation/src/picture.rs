@@ -71,6 +71,10 @@ pub enum Fault {
         state: NodeFault,
     },
     NoQuorum,
+    /// A node has no contact with the witness or the quorum device on `host`.
+    NoWitness {
+        host: String,
+    },
     /// Pacemaker runs on no node that answers.
     NoManager,
     /// A service does not start until a user repairs it.

@@ -25,9 +25,9 @@ fn found(fault: Fault) -> Problem {
 fn all_faults() -> Vec<Fault> {
     use NodeFault::{Awaited, Drained, Fenced, Lost, Outside, Replaced, Silent, Unfenced};
     let fields = r#""node": "a", "service": "db", "volume": "db", "backup": "n", "reason": "r", "cause": "c",
-                    "command": "x", "error": "e", "path": "/p", "free": 0"#;
-    let kinds = "notSetUp removed stopped noQuorum noManager failed crashed unresponsive outage waiting moved unwritable \
-                 storageFull diskFull diskFailing brickDown stale resync backupFails backupSymptom drift symptom";
+                    "command": "x", "error": "e", "path": "/p", "free": 0, "host": "h""#;
+    let kinds = "notSetUp removed stopped noQuorum noWitness noManager failed crashed unresponsive outage waiting moved \
+                 unwritable storageFull diskFull diskFailing brickDown stale resync backupFails backupSymptom drift symptom";
     let parse = |kind| serde_json::from_str(&format!(r#"{{"kind": "{kind}", {fields}}}"#)).unwrap();
     let mut all: Vec<Fault> = kinds.split(' ').map(parse).collect();
     assert!(!all.contains(&Fault::Other));

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import time
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
@@ -11,7 +12,7 @@ from functools import partial
 from pathlib import Path
 
 from ..commands import PROGRAMS, run
-from ..files import read_json, read_pairs
+from ..files import read_json, read_pairs, read_text
 from ..mounts import mounts
 from ..pacemaker import Cluster
 from ..snapshots import RUN, mounted_volumes
@@ -23,6 +24,7 @@ from .system import in_children
 
 CHECK_SECONDS = 15
 GLUSTERD = Path("/var/lib/glusterd")
+COROSYNC_CONF = Path("/etc/corosync/corosync.conf")
 NEARLY_FULL_PERCENT = 90
 FULL_PERCENT = 99
 EXPIRY_WARNING_DAYS = (90, 14)
@@ -65,7 +67,7 @@ class NodeChecks:
 
     def run(self) -> list[Finding]:
         checks = [self.disks, self.sectors, self.images, self.snapshots, self.bricks, self.comparisons]
-        checks += [self.backups, self.certificates, self.answers, self.rehearsals]
+        checks += [self.backups, self.certificates, self.answers, self.rehearsals, self.witness]
         findings = []
         for name, (rows, error) in in_children({it.__name__: partial(list, it()) for it in checks}, 20).items():
             key, node = f"check {name} {self.site.node}", self.site.node
@@ -204,6 +206,18 @@ class NodeChecks:
                 yield Finding(key, text, delay=SLOW_SECONDS, causes=causes, can_be_planned=True)
             else:
                 yield fine(key, f"service {name} can start on {node}")
+
+    def witness(self) -> Iterator[Finding]:
+        if not self.cluster or not re.search(r"^\s*model:\s*net", read_text(COROSYNC_CONF), re.MULTILINE):
+            return
+        listing = run("corosync-qdevice-tool", "-sv", seconds=CHECK_SECONDS)
+        fields = dict(re.findall(r"^(.+?):\t+(.*)", listing, re.MULTILINE))
+        host = fields["QNetd host"].rpartition(":")[0]
+        if fields["State"] == "Connected":
+            yield fine("witness", f"the witness {host} is back")
+        else:
+            text, kind = f"the witness {host} does not answer", fault("noWitness", host=host)
+            yield Finding("witness", text, delay=RECOVERY_SECONDS, can_be_planned=True, fault=kind)
 
     def answers(self) -> Iterator[Finding]:
         """Pacemaker shows a service as started before it answers, and even if the supervisor has given up on it."""

@@ -35,7 +35,14 @@ pub(super) fn status(cx: &PlanContext<'_>, degraded: &mut ProblemList, unknown: 
     for device in &status.quorum_device {
         let connection = device.connection.as_deref().unwrap_or_default().to_lowercase();
         if device.votes == Some(false) {
-            degraded.push(format!("quorum device {} does not vote for {}: {connection}", device.host, device.node));
+            let text = format!("quorum device {} does not vote for {}: {connection}", device.host, device.node);
+            let fault = match connection.as_str() {
+                // It votes for the other side of a split.
+                "connected" => Fault::Symptom { node: None },
+                "off" => Fault::Drift { node: device.node.to_string(), cause: text.clone() },
+                _ => Fault::NoWitness { host: device.host.clone() },
+            };
+            degraded.push(fault.because(text));
         }
     }
     match &seen {

@@ -57,7 +57,8 @@ fn a_witness_that_is_off_holds_up_no_other_change_and_no_start_after_a_blackout(
     cluster.sim.world().pull_plug(&node("witness"));
     cluster.pass(60);
     assert_eq!(cluster.status().health, Health::Degraded);
-    assert_shows(&cluster.status_text(), &["192.168.7.5"]);
+    assert_shows(&cluster.status_text(), &["at risk", "the witness 192.168.7.5 does not answer"]);
+    assert_eq!(cluster.status().situation.other_problems, [""; 0]);
 
     cluster.edit("192.168.7.99", "192.168.7.98");
     let report = cluster.apply();
@@ -114,6 +115,7 @@ fn a_new_witness_and_a_new_node_get_new_certificates() {
     cluster.sim.world().pull_plug(&node("node02"));
     cluster.pass(120);
     cluster.sim.world().reinstall(&node("node02"));
+    cluster.sim.world().give_storage(&node("node02"), "/dev/vdb", "/data1");
     let report = cluster.request(Request::Replace(node("node02")));
     assert_eq!(report.verdict, Verdict::UpToDate, "{}", report_text(&report));
     cluster.converge();

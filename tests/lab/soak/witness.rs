@@ -1,8 +1,10 @@
 //! Tests two nodes whose only fencing is a witness, under a client of a database in lockstep. node03 is the witness.
 
+use std::fs;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use crate::lab::harness::inbox::Inbox;
 use crate::lab::harness::{Client, Lab, Release, report};
 use crate::lab::timing::failover::{SERVICE, STEADY_TIME, VIP};
 
@@ -116,12 +118,17 @@ fn a_client_loses_nothing_through_a_pulled_plug_of_each_node_on_debian_13() {
 fn a_witness_that_is_lost_together_with_a_node_is_replaced_without_a_loss() {
     let office = Office::deploy(Release::Bookworm);
     let Office { lab, spec } = &office;
+    let mut inbox = Inbox::open(lab);
+    fs::write(spec, fs::read_to_string(spec).unwrap() + &inbox.section).unwrap();
+    lab.apply(spec).exits(0);
     office.await_health();
     let client = Client::start(lab, VIP);
     let (active, standby) = office.roles();
+    office.run(&["unplug", WITNESS]);
+    inbox.expect(&["AT RISK: service01 is running", "Cause: the witness 192.168.8.13 does not answer"]);
     office.await_writes(active);
 
-    office.await_reset(active, || office.run(&["unplug", WITNESS, standby]));
+    office.await_reset(active, || office.run(&["unplug", standby]));
     lab.sh(active, &format!("! ip address | grep -q {VIP}"));
     // Both nodes have booted now, as after a blackout that the witness has not survived.
     office.run(&["plug", standby]);
