@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use super::{Exception, Spec};
+use crate::model::NodeName;
 
 pub(crate) const IN_ONE_LINE: &str =
     "add `smartPlugs`, a `witness` or `fenceDevices`, or `fencing: {none: \"the reason\"}` if its data may be lost";
@@ -56,7 +57,7 @@ pub(crate) fn all(nodes: &[&str]) -> [(&'static str, String); 3] {
 
 /// `none` is whether the spec may also turn fencing off.
 pub(crate) fn hint(spec: &Spec, none: bool) -> String {
-    let nodes: Vec<&str> = spec.nodes.keys().map(|it| it.as_str()).collect();
+    let nodes: Vec<&str> = spec.nodes.keys().map(NodeName::as_str).collect();
     let off = none.then(|| ("no fencing, if the data may be lost", "fencing: {none: \"the reason\"}".to_owned()));
     let mut text = "add the lines for one of these".to_owned();
     for (title, lines) in all(&nodes).into_iter().chain(off) {

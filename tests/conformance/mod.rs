@@ -255,6 +255,11 @@ const SCRIPTS_WITHOUT_STEPS: &[&str] = &[
     "check-contents",
     "check-space",
     "convert-database",
+    // They need a third computer. `tests/soak/witness` runs them.
+    "witness-server",
+    "witness-client",
+    // It only calls `remove_owned`, as `remove-controls` does.
+    "remove-witness",
     // They cause faults and measure times. `tests/soak/drill` runs them.
     "drill",
     "query-drill",

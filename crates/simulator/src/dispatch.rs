@@ -39,6 +39,9 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
     if has(rgmanager::state::PACKAGE) {
         return rhel6_fake(name);
     }
+    if let Some(fake) = installed_fake(name) {
+        return world.nodes[node].files.contains_key(name).then_some(fake);
+    }
     Some(match name {
         "gluster" if has("glusterfs-cli") => cli::command::gluster,
         "heal-now" if has("glusterfs-cli") => cli::command::heal_now,
@@ -110,14 +113,6 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         "make-mount-point" => files::make_mount_point,
         "start-glusterd" => gluster::service::start_glusterd,
         "go-on-alone" => |world, node, _| gluster::service::go_on_alone(world, node),
-        lockstep::unit::PROGRAM if world.nodes[node].files.contains_key(name) => lockstep::commands::run_command,
-        backups::PROGRAM if world.nodes[node].files.contains_key(name) => backups::script,
-        verify::PROGRAM if world.nodes[node].files.contains_key(name) => verify::program,
-        image::PROGRAM if world.nodes[node].files.contains_key(name) => image::jobs::start,
-        image::history::PROGRAM if world.nodes[node].files.contains_key(name) => image::history::run,
-        smart_plugs::PROGRAM if world.nodes[node].files.contains_key(name) => smart_plugs::prepare,
-        notify::PROGRAM if world.nodes[node].files.contains_key(name) => notify::test,
-        rehearsal::PROGRAM if world.nodes[node].files.contains_key(name) => rehearsal::run,
         "query-image" => image::scripts::query,
         "sync-shards" if has("e2fsprogs") => image::scripts::sync_shards,
         "unsync-shards" if has("e2fsprogs") => image::scripts::unsync_shards,
@@ -135,6 +130,21 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
                 cluster_fake(name).or_else(|| Some((program_fake(name).or_else(|| controls_fake(name))?, None)))?;
             return package.is_none_or(has).then_some(fake);
         }
+    })
+}
+
+/// The fakes for the programs that bricklayer installs, by their paths.
+fn installed_fake(path: &str) -> Option<Fake> {
+    Some(match path {
+        lockstep::unit::PROGRAM => lockstep::commands::run_command,
+        backups::PROGRAM => backups::script,
+        verify::PROGRAM => verify::program,
+        image::PROGRAM => image::jobs::start,
+        image::history::PROGRAM => image::history::run,
+        smart_plugs::PROGRAM => smart_plugs::prepare,
+        notify::PROGRAM => notify::test,
+        rehearsal::PROGRAM => rehearsal::run,
+        _ => return None,
     })
 }
 

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use roxmltree::{Document, Node};
 
-use super::{DEADLINE, Leaving, document};
+use super::leaving::Leaving;
+use super::{DEADLINE, document};
 use crate::model::{Command, Output, PacemakerConfig, Program, Query, ReadError, Score};
 use crate::tools::xml::Element;
 

@@ -16,6 +16,7 @@ pub mod gateway_rules;
 pub mod grouping;
 mod hold;
 mod leaving;
+mod leaving_groups;
 mod meta;
 mod push;
 pub mod relations;

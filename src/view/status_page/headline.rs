@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use super::ClusterView;
 use super::state::OverallState;
 use super::widgets::{self, sentence};
-use crate::model::{Remedy, RemedyCommand, Situation};
+use crate::model::{NodeName, Remedy, RemedyCommand, Situation};
 use crate::view::count;
 
 /// That of the last check, or else why there is no usable check.
@@ -62,7 +62,7 @@ pub fn cause_and_action(cluster: &ClusterView<'_>, situation: &Situation) -> Mar
 }
 
 fn command_box(cluster: &ClusterView<'_>, command: &RemedyCommand) -> Markup {
-    let node = command.node.as_deref().or(cluster.served_by.map(|it| it.as_str()));
+    let node = command.node.as_deref().or(cluster.served_by.map(NodeName::as_str));
     html! {
         div .command { code { (command.line) } button type="button" { "Copy" } }
         small .place {

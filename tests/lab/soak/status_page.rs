@@ -72,6 +72,8 @@ fn the_page_alone_leads_through_a_blackout() {
     check_layout(page, "real-healthy", HOST);
     check_first_screen(page, "healthy");
 
+    // Otherwise, the fencing of node01 would switch it on again.
+    lab.set_hypervisor_mode("only-off");
     lab.run(&["cut", NODES[0], NODES[1]]).exits(0);
     wait_for(page, "title", "not connected");
     assert_eq!(page.evaluate("document.querySelector('#offline a').href"), "https://192.168.8.11:9751/");

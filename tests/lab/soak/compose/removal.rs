@@ -65,7 +65,7 @@ fn on_debian_12_a_removed_shop_leaves_no_trace_and_its_name_works_again() {
     let active = shop.active();
     set_shop("  shop: {state: absent}\n");
     guide.run("apply --allow disruptive").exits(0);
-    assert_eq!(lab.sh(active, STOPS), "container ok\ncompose ok\nip ok\nmount ok\n");
+    assert_eq!(lab.sh(active, STOPS), "single ok\ncompose ok\nmount ok\nip ok\n");
     guide.run("status").prints("shop still takes 1.0 GiB on node01").prints("apply --allow destructive");
     deploy();
     shop.assert_has(&saved);
