@@ -1,15 +1,20 @@
 //! The gate skips the tests in `soak`, so each needs a suite that `tests/soak/run` runs.
 
 use std::fs;
+use std::path::PathBuf;
 
 use crate::docs::root;
 
 const MODULE: &str = "lab::soak::";
 
+fn suites() -> impl Iterator<Item = PathBuf> {
+    let files = fs::read_dir(root().join("tests/soak")).unwrap().map(|file| file.unwrap().path());
+    files.filter(|file| !file.ends_with("run") && file.extension().is_none())
+}
+
 #[test]
 fn every_soak_test_belongs_to_a_suite() {
-    let files = fs::read_dir(root().join("tests/soak")).unwrap();
-    let scripts: String = files.map(|file| fs::read_to_string(file.unwrap().path()).unwrap()).collect();
+    let scripts: String = suites().map(|file| fs::read_to_string(file).unwrap()).collect();
     let words = scripts.split(|c: char| !c.is_alphanumeric() && c != '_' && c != ':');
     let filters: Vec<_> = words.filter(|word| word.starts_with(MODULE) && *word != MODULE).collect();
 
@@ -27,8 +32,7 @@ fn every_soak_test_belongs_to_a_suite() {
 /// After a rename, a suite would otherwise keep its pass through any change.
 #[test]
 fn every_suite_covers_paths_that_exist() {
-    let files = fs::read_dir(root().join("tests/soak")).unwrap().map(|file| file.unwrap().path());
-    for suite in files.filter(|file| !file.ends_with("run") && !file.ends_with("passes.tsv")) {
+    for suite in suites() {
         let script = fs::read_to_string(&suite).unwrap();
         let lines = script.lines().filter_map(|line| line.strip_prefix("# Covers: "));
         let paths: Vec<_> = lines.flat_map(str::split_whitespace).collect();
@@ -41,8 +45,7 @@ fn every_suite_covers_paths_that_exist() {
 
 #[test]
 fn every_part_of_the_agent_and_of_the_python_package_is_covered_by_a_suite() {
-    let files = fs::read_dir(root().join("tests/soak")).unwrap();
-    let scripts: String = files.map(|file| fs::read_to_string(file.unwrap().path()).unwrap()).collect();
+    let scripts: String = suites().map(|file| fs::read_to_string(file).unwrap()).collect();
     let covered: Vec<_> =
         scripts.lines().filter(|it| it.starts_with("# Covers: ")).flat_map(str::split_whitespace).collect();
     for (folder, marker) in [("crates/agent/src", "mod.rs"), ("node/bricklayer_node", "__init__.py")] {
