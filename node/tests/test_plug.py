@@ -214,13 +214,15 @@ class PlugTest(unittest.TestCase):
 
     def test_the_load_uses_the_processors_and_leaves_no_process(self) -> None:
         children = Path(f"/proc/self/task/{threading.get_native_id()}/children")
+        of_other_tests = set(children.read_text().split())
 
         def states() -> set[str]:
-            return {Path(f"/proc/{pid}/stat").read_text().split()[2] for pid in children.read_text().split()}
+            workers = set(children.read_text().split()) - of_other_tests
+            return {Path(f"/proc/{pid}/stat").read_text().split()[2] for pid in workers}
 
         with proof.processor_load():
             self.assertTrue(within(30, lambda: states() == {"R"}))
-        self.assertEqual(children.read_text(), "")
+        self.assertEqual(states(), set())
 
     def test_the_metadata_is_xml(self) -> None:
         self.assertEqual(len(ElementTree.fromstring(agent.metadata()).findall("*/parameter")), len(agent.OPTIONS))
