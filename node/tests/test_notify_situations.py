@@ -83,7 +83,7 @@ New:
 - node01 is offline
 - service service01 has moved from node01 to node02
 
-For details, run `bricklayer status db.yaml` in the folder of the spec.
+For details, run `bricklayer status db.yaml` on the computer from which you manage the cluster, in the folder of db.yaml.
 """
         self.assertEqual(self.message("pulled-plug", cluster, events, work=Work.CHANGE), expected)
         self.assertEqual(Work.CHANGE.unplanned(events[1:]), [])
@@ -91,7 +91,7 @@ For details, run `bricklayer status db.yaml` in the folder of the spec.
     def test_a_pulled_plug_without_fencing(self):
         text = self.message("unfenced", recorded("85-node-lost/node02.crm_mon-later.txt"))
         self.assertIn("db: service01 is down (node01 does not answer, and is not known to be off)\nDOWN: ", text)
-        self.assertIn("Type this in the folder of the spec:\n\n    bricklayer node confirm-off node01 db.yaml\n", text)
+        self.assertIn("in the folder of db.yaml:\n\n    bricklayer node confirm-off node01 db.yaml\n", text)
 
     def test_a_service_cannot_write_until_its_standby_is_fenced(self):
         cluster = recorded("86-fenced/node02.crm_mon.txt", GATE)
@@ -125,7 +125,7 @@ For details, run `bricklayer status db.yaml` in the folder of the spec.
         with patch.multiple("bricklayer_node.notify.node_checks", **checks):
             findings = list(NodeChecks(SITE, running(), {}).witness())
         text = self.message("lost-witness", running(), findings * 2)
-        self.assertRegex(text, r"^db: service01 is running on node0. \(the witness admin does not answer\)\nAT RISK: ")
+        self.assertRegex(text, r"^db: service01 is running on node0. \(the witness at admin does not answer\)\nAT RISK: ")
         self.assertNotIn("Other problems", text)
 
     def test_a_full_storage(self):

@@ -105,7 +105,7 @@ fn the_first_command_ends_a_failing_backup_and_a_full_storage() {
     folder.assert_situation(
         2,
         "DOWN Effect db cannot save changes Cause the storage of db is full \
-         Action delete files, or raise `size` of mount data in bricklayer.yaml",
+         Action free some space in it, or raise `size` of mount data in bricklayer.yaml",
     );
     let command = folder.first_command();
     let spec = fs::read_to_string(folder.0.path().join("bricklayer.yaml")).unwrap();

@@ -26,8 +26,12 @@ impl Advice {
                 physical("check the power of all servers, and the network between them".to_owned()),
             ),
             Fault::NoWitness { host } => (
-                format!("the witness {host} does not answer"),
-                run("reboot no server meanwhile; check its power and its network, and set it up if it is new", "apply"),
+                format!("the witness at {host} does not answer"),
+                run(
+                    "check the power and the network of that computer, and reboot no server until it is back; \
+                     only if you have replaced it, set the new one up",
+                    "apply",
+                ),
             ),
             Fault::NoManager => ("the cluster software is not running".to_owned(), run("start it", "apply")),
             Fault::Failed { service, reason } => (
@@ -48,7 +52,7 @@ impl Advice {
             Fault::Moved { .. } => (text.clone(), run("see what has happened", "status --history")),
             Fault::StorageFull { volume, free, key } => {
                 let key = key.as_deref().unwrap_or("its `storage` or `size`");
-                let advice = format!("delete files, or raise {key} in {} and apply that", picture.spec_file);
+                let advice = format!("free some space in it, or raise {key} in {} and apply that", picture.spec_file);
                 (format!("the storage of {} {}", users(picture, [volume]), room(fault, *free)), run(&advice, "apply"))
             }
             Fault::DiskFull { node, path, free } => (
@@ -68,8 +72,8 @@ impl Advice {
                 ),
             ),
             Fault::BrickDown { node, .. } => (
-                format!("the data of {} is offline on {node}", users(picture, volumes(alike))),
-                run("bring it back, or see what prevents that", "apply"),
+                format!("a copy of the data of {} is offline on {node}", users(picture, volumes(alike))),
+                run("bring that copy online again; the command lists its changes, and asks first", "apply"),
             ),
             Fault::Stale { volume } => (
                 format!("a copy of the data of {} is out of date", users(picture, volumes(alike))),
@@ -107,7 +111,7 @@ impl Advice {
 
 fn of_nodes(picture: &Picture, first: &str, state: NodeFault, names: &Names) -> Advice {
     let Names { all, is, has, it, is_one } = names;
-    let (does, it_is) = if *is_one { ("does", "it is") } else { ("do", "they are") };
+    let (does, it_is, its) = if *is_one { ("does", "it is", "its") } else { ("do", "they are", "their") };
     let run = |advice: String, words: &str| Some(bricklayer(picture, &advice, words));
     let check = format!("check the power and the network of {all}");
     let (cause, remedy) = match state {
@@ -118,14 +122,17 @@ fn of_nodes(picture: &Picture, first: &str, state: NodeFault, names: &Names) -> 
         NodeFault::Awaited => (
             format!("{all} {has} not come back, and may have the newest data"),
             run(
-                format!("switch {all} on, and check the network; if {it_is} dead, unplug {it}, and go on without {it}"),
+                format!(
+                    "switch {all} on, and check the network; only if {it_is} dead, unplug {its} power, and go on without \
+                     {it}; the command shows which changes you could lose, and asks first"
+                ),
                 "cluster recover",
             ),
         ),
         NodeFault::Unfenced => (
             format!("{all} does not answer, and is not known to be off"),
             run(
-                format!("{check}; if it does not come back, unplug it, and confirm that it is off"),
+                format!("{check}; only if it does not come back, unplug its power, and confirm that it is off"),
                 &format!("node confirm-off {first}"),
             ),
         ),

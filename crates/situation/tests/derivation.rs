@@ -76,7 +76,7 @@ fn a_lost_node_hides_its_consequences_but_not_a_fault_of_the_other_node() {
     let Situation { severity, effect, cause, other_problems, .. } = of(running(), faults.map(found));
     assert_eq!((severity, effect.as_str()), (Impact::AtRisk, "db and files are running on b"));
     assert_eq!(cause.unwrap(), "a is off or disconnected");
-    assert!(matches!(&other_problems[..], [only] if only.starts_with("the data of files is offline on b;")));
+    assert!(matches!(&other_problems[..], [only] if only.starts_with("a copy of the data of files is offline on b;")));
 }
 
 #[test]

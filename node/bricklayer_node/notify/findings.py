@@ -81,4 +81,6 @@ class Site(NamedTuple):
 
     def place(self) -> str:
         """Where the commands work."""
-        return f"on {self.node}, as root" if self.has_controls else "in the folder of the spec"
+        if self.has_controls:
+            return f"on {self.node}, as root"
+        return f"on the computer from which you manage the cluster, in the folder of {self.spec_file()}"

@@ -214,9 +214,9 @@ class NodeChecks:
         fields = dict(re.findall(r"^(.+?):\t+(.*)", listing, re.MULTILINE))
         host = fields["QNetd host"].rpartition(":")[0]
         if fields["State"] == "Connected":
-            yield fine("witness", f"the witness {host} is back")
+            yield fine("witness", f"the witness at {host} is back")
         else:
-            text, kind = f"the witness {host} does not answer", fault("noWitness", host=host)
+            text, kind = f"the witness at {host} does not answer", fault("noWitness", host=host)
             yield Finding("witness", text, delay=RECOVERY_SECONDS, can_be_planned=True, fault=kind)
 
     def answers(self) -> Iterator[Finding]:

@@ -57,7 +57,7 @@ fn a_witness_that_is_off_holds_up_no_other_change_and_no_start_after_a_blackout(
     cluster.sim.world().pull_plug(&node("witness"));
     cluster.pass(60);
     assert_eq!(cluster.status().health, Health::Degraded);
-    assert_shows(&cluster.status_text(), &["at risk", "the witness 192.168.7.5 does not answer"]);
+    assert_shows(&cluster.status_text(), &["at risk", "the witness at 192.168.7.5 does not answer"]);
     assert_eq!(cluster.status().situation.other_problems, [""; 0]);
 
     cluster.edit("192.168.7.99", "192.168.7.98");

@@ -115,7 +115,7 @@ fn a_node_that_boots_alone_waits_for_the_other(lab: &Lab) {
 fn an_unreachable_device_is_reported(lab: &Lab, spec: &str) {
     lab.run(&["qnetd", "stop"]).exits(0);
     lab.wait_until("node01", "! corosync-qdevice-tool -sv | grep -q 'cast vote'");
-    lab.bricklayer(&["status", spec]).exits(2).prints("the witness admin does not answer");
+    lab.bricklayer(&["status", spec]).exits(2).prints("the witness at admin does not answer");
     lab.apply(spec).exits(3).prints("check that corosync-qnetd runs on admin");
     lab.run(&["qnetd", "on"]).exits(0);
     assert_three_votes(lab);

@@ -21,7 +21,7 @@ fn after_a_total_power_loss_the_mail_leads_to_a_running_service_without_the_lost
     let mail = inbox.next_message();
     assert!(mail.lines().next().unwrap().contains(": service01 is down (node02 has not come back"), "{mail}");
     assert_eq!(mail.matches("cluster recover").count(), 1, "{mail}");
-    let command = mail.split_once("Type this in the folder of the spec:").unwrap().1.trim().lines().next().unwrap();
+    let command = mail.split_once("Type this on the computer").unwrap().1.lines().nth(2).unwrap().trim();
     assert_eq!(lab.owner("node01", SERVICE), None, "the service started although its replica may be stale");
     lab.shell(&format!("{command} --yes")).exits(1).prints("add `--off node02`");
     let began = Instant::now();

@@ -125,7 +125,7 @@ fn a_witness_that_is_lost_together_with_a_node_is_replaced_without_a_loss() {
     let client = Client::start(lab, VIP);
     let (active, standby) = office.roles();
     office.run(&["unplug", WITNESS]);
-    inbox.expect(&["AT RISK: service01 is running", "Cause: the witness 192.168.8.13 does not answer"]);
+    inbox.expect(&["AT RISK: service01 is running", "Cause: the witness at 192.168.8.13 does not answer"]);
     office.await_writes(active);
 
     office.await_reset(active, || office.run(&["unplug", standby]));
