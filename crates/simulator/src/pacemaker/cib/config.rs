@@ -20,6 +20,8 @@ pub struct Config {
     pub colocations: Vec<Colocation>,
     /// The mandatory orders of starts, as indices in `resources`: first, then.
     pub orders: Vec<(usize, usize)>,
+    /// The optional orders after a stop, as such indices, with the action that waits: `start` or `stop`.
+    pub stop_orders: Vec<(usize, usize, String)>,
     /// The IDs of the devices in each fence level, by node and index.
     pub levels: BTreeMap<(NodeName, u32), Vec<String>>,
 }
@@ -124,7 +126,9 @@ impl Config {
             .collect();
         let orders =
             section("constraints").children_named("rsc_order").filter_map(|it| order(&resources, it)).collect();
-        Self { options, nodes, resources, locations, colocations, orders, levels }
+        let stop_orders =
+            section("constraints").children_named("rsc_order").filter_map(|it| stop_order(&resources, it)).collect();
+        Self { options, nodes, resources, locations, colocations, orders, stop_orders, levels }
     }
 
     /// Whether an option is on; `default` if it is not set.
@@ -345,6 +349,12 @@ fn order(resources: &[CibResource], element: &Element) -> Option<(usize, usize)>
     let defaults = [("kind", "Mandatory"), ("score", "INFINITY"), ("first-action", "start"), ("then-action", "start")];
     let is_simulated = defaults.iter().all(|(name, default)| element.get(name).is_none_or(|it| it == *default));
     index_of(resources, element.get("first").filter(|_| is_simulated)?).zip(index_of(resources, element.get("then")?))
+}
+
+fn stop_order(resources: &[CibResource], element: &Element) -> Option<(usize, usize, String)> {
+    let is_simulated = (element.get("kind"), element.get("first-action")) == (Some("Optional"), Some("stop"));
+    let [first, then] = ["first", "then"].map(|end| index_of(resources, element.get(end).filter(|_| is_simulated)?));
+    Some((first?, then?, element.get("then-action")?.to_owned()))
 }
 
 /// Whether a location rule matches a node.

@@ -306,6 +306,11 @@ pub fn next_steps(config: &Config, cluster: &ClusterState, placements: &[Placeme
         if placement.members.iter().any(|member| cluster.is_busy(&member.id)) {
             continue;
         }
+        let action = if to_stop.is_empty() { "start" } else { "stop" };
+        let mut awaited = config.stop_orders.iter().filter(|(_, then, it)| *then == index && it == action);
+        if awaited.any(|(first, ..)| !required_stops(cluster, &placements[*first]).is_empty()) {
+            continue;
+        }
         let Some((resource, node)) = to_stop.last() else {
             let mut earlier = config.orders.iter().filter(|(_, then)| *then == index);
             if startable && earlier.all(|(first, _)| placements[*first].is_settled(cluster)) {
