@@ -21,7 +21,7 @@ fn service_recover_starts_a_service_from_the_only_remaining_replica() {
     bricklayer(0, &["simulate", "pass", "60s"]);
     let status = bricklayer(2, &["status"]);
     assert!(
-        status.contains(&format!("it: bricklayer cluster recover {}", quickstart_arguments(folder.path()))),
+        status.contains(&format!("asks first: bricklayer cluster recover {}", quickstart_arguments(folder.path()))),
         "{status}"
     );
     // Without a terminal, nobody can confirm the node's name.
