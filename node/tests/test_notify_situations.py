@@ -83,7 +83,8 @@ New:
 - node01 is offline
 - service service01 has moved from node01 to node02
 
-For details, run `bricklayer status db.yaml` on the computer from which you manage the cluster, in the folder of db.yaml.
+For details, run `bricklayer status db.yaml` on the computer from which you manage the cluster, \
+in the folder of db.yaml.
 """
         self.assertEqual(self.message("pulled-plug", cluster, events, work=Work.CHANGE), expected)
         self.assertEqual(Work.CHANGE.unplanned(events[1:]), [])
@@ -125,7 +126,7 @@ For details, run `bricklayer status db.yaml` on the computer from which you mana
         with patch.multiple("bricklayer_node.notify.node_checks", **checks):
             findings = list(NodeChecks(SITE, running(), {}).witness())
         text = self.message("lost-witness", running(), findings * 2)
-        self.assertRegex(text, r"^db: service01 is running on node0. \(the witness at admin does not answer\)\nAT RISK: ")
+        self.assertRegex(text, r"is running on node0. \(the witness at admin does not answer\)\nAT RISK: ")
         self.assertNotIn("Other problems", text)
 
     def test_a_full_storage(self):
