@@ -92,7 +92,8 @@ in the folder of db.yaml.
     def test_a_pulled_plug_without_fencing(self):
         text = self.message("unfenced", recorded("85-node-lost/node02.crm_mon-later.txt"))
         self.assertIn("db: service01 is down (node01 does not answer, and is not known to be off)\nDOWN: ", text)
-        self.assertIn("in the folder of db.yaml:\n\n    bricklayer node confirm-off node01 db.yaml\n", text)
+        place = "on the computer from which you manage the cluster, in the folder of db.yaml"
+        self.assertIn(f"Type this {place}:\n\n    bricklayer node confirm-off node01 db.yaml\n", text)
 
     def test_a_service_cannot_write_until_its_standby_is_fenced(self):
         cluster = recorded("86-fenced/node02.crm_mon.txt", GATE)
@@ -126,7 +127,8 @@ in the folder of db.yaml.
         with patch.multiple("bricklayer_node.notify.node_checks", **checks):
             findings = list(NodeChecks(SITE, running(), {}).witness())
         text = self.message("lost-witness", running(), findings * 2)
-        self.assertRegex(text, r"is running on node0. \(the witness at admin does not answer\)\nAT RISK: ")
+        subject = r"^db: service01 is running on node0. \(the witness at admin does not answer\)"
+        self.assertRegex(text, subject + r"\nAT RISK: ")
         self.assertNotIn("Other problems", text)
 
     def test_a_full_storage(self):
