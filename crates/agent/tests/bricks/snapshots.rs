@@ -17,9 +17,14 @@ const SERVICE: &str = "mkdir -p /mnt/files; export OCF_RESKEY_device=localhost:/
     # The last keeper can have ended its round after the stop.
     rm -f $run/snapshots.json; image agent start; await test -e $run/snapshots.json";
 
+/// Without a schedule. The snapshot of a full hour would keep the files that a test deletes afterwards.
 pub fn with_btrfs() -> Pair {
+    with_schedule("0,0,0")
+}
+
+fn with_schedule(counts: &str) -> Pair {
     let pair = Pair::start();
-    pair.sh(&format!("image job data create live --snapshots 24,7,4 {SIZE}"));
+    pair.sh(&format!("image job data create live --snapshots {counts} {SIZE}"));
     pair
 }
 
@@ -37,7 +42,7 @@ fn listed(pair: &Pair, reason: &str) -> Vec<Value> {
 #[test]
 #[ignore = "needs root and GlusterFS, see README.md"]
 fn a_rollback_brings_the_files_back_and_can_be_undone() {
-    let pair = with_btrfs();
+    let pair = with_schedule("24,7,4");
     let script = "cd /mnt/files; chown nobody .; echo old >file; mkdir .bricklayer-samba; echo a >.bricklayer-samba/passwords
         printf 1 | snapshots before-update; printf 1 | snapshots before-update; name=$(printf 2 | snapshots before-update)
         echo new >file; echo b >.bricklayer-samba/passwords
@@ -92,7 +97,8 @@ fn the_mount_grows_and_stops_under_any_name_of_its_device() {
 #[ignore = "needs root and GlusterFS, see README.md"]
 fn deleting_the_file_that_has_filled_the_storage_frees_its_space() {
     // `list` stands for the keeper's own probe. The next one would be due only after minutes.
-    let script = "fill 600M large; snapshots list >/dev/null; sleep 3; rm /mnt/files/large
+    let script = "snapshots take manual >/dev/null
+        fill 600M large; snapshots list >/dev/null; sleep 3; rm /mnt/files/large
         await is_free 51; snapshots list";
     assert!(!in_service(&with_btrfs(), script).contains(r#""held":true"#));
 }
@@ -109,7 +115,7 @@ mod soak {
             "is_early() { (( $(date +%s) % 3600 < 3500 )); }; await is_early; snapshots list >/dev/null; sleep 2
             for size in 8M 8M 8M 8M 30M 1M; do fill $size hot; snapshots take manual >/dev/null; done; snapshots release
             fill 600M large; await grep -q 'evictedLately.:true' $run/snapshots.json; sleep 5; snapshots list";
-        let report = in_service(&with_btrfs(), script);
+        let report = in_service(&with_schedule("24,7,4"), script);
         assert!(!report.contains("schedule"), "{report}");
     }
 
@@ -119,7 +125,7 @@ mod soak {
         // The lock stops the keeper until the probe is all that has the large file.
         let script = "for _ in {1..5}; do fill 12M hot; snapshots take manual >/dev/null; done
             exec 7>$run/upkeep.lock; flock 7; fill 380M large
-            snapshots list 7>&- >/dev/null & has_probe() { (( $(ls $run/snapshots | wc -l) > 6 )); }; await has_probe
+            snapshots list 7>&- >/dev/null & has_probe() { (( $(ls $run/snapshots | wc -l) > 5 )); }; await has_probe
             rm /mnt/files/large; flock -u 7; wait $!
             await is_free 51; snapshots list";
         assert_eq!(in_service(&with_btrfs(), script).matches("manual").count(), 5);
