@@ -63,6 +63,8 @@ fn transient_state(world: &World) -> NormalizedState {
             lines.extend(failed.map(|(id, _)| format!("{name} has recorded that {id} failed on {member}")));
         }
         lines.extend(node.files.contains_key("/run/bricklayer/tls-switch").then(|| format!("{name} is switching TLS")));
+        let reloads = node.files.keys().filter(|path| path.starts_with("/run/bricklayer/changed/"));
+        lines.extend(reloads.map(|path| format!("{name} has the note {path}")));
         for (path, file) in &node.files {
             let servers = node
                 .resources

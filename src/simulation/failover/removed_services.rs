@@ -117,9 +117,12 @@ fn a_removed_service_keeps_its_data_until_a_run_allows_the_deletion() {
 fn removed_resources_stay_in_the_cib_until_they_have_stopped_in_their_order() {
     // Without a server, the mount has other options, so it restarts.
     let without_share = "  wiki: {storage: 1GiB, resources: [{ip: {address: 192.168.7.83/24}}]}\n";
-    for (rest, stops) in
-        [(BARE, &["wiki-ip", "wiki-samba", "wiki-mount"][..]), (without_share, &["wiki-samba", "wiki-mount"])]
-    {
+    let without_address = format!("  wiki: {{storage: 1GiB, resources: [{{{SHARE}}}]}}\n");
+    for (rest, stops) in [
+        (BARE, &["wiki-ip", "wiki-samba", "wiki-mount"][..]),
+        (without_share, &["wiki-samba", "wiki-mount"]),
+        (&without_address, &["wiki-ip"]),
+    ] {
         let mut cluster = deployed();
         cluster.set_spec(&spec(&format!("{OTHER}{rest}")));
         let sim = simulate(cluster.sim.world().clone());
