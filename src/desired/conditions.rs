@@ -98,6 +98,11 @@ pub(crate) fn pacemaker_configured(spec: &Spec) -> Condition {
     subjects::cib(spec).is(SubjectState::Configured)
 }
 
+/// The condition that no removed resource runs. A new service with its address would be found running, and then lose it.
+pub(crate) fn removed_stopped(spec: &Spec) -> Condition {
+    subjects::cib(spec).is(SubjectState::FreeOfResources)
+}
+
 /// The condition that the database of `service` exists.
 pub(crate) fn database_made(service: &ServiceName) -> Condition {
     subjects::database(service).is(SubjectState::Made)

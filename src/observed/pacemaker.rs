@@ -142,10 +142,14 @@ impl PacemakerState {
         self.state.resources.iter().filter(move |it| is_removed(it) && it.active && it.managed && !it.blocked)
     }
 
+    pub(crate) fn is_stopping_removed(&self) -> bool {
+        self.stopping_resources().next().is_some()
+    }
+
     /// Whether a service with `state: absent` still runs, before or after it was removed from the CIB.
     pub(crate) fn runs_removed_service(&self, spec: &Spec) -> bool {
         self.removed_services(spec).any(|name| !self.state.is_group_stopped(name.as_str()))
-            || self.stopping_resources().next().is_some()
+            || self.is_stopping_removed()
     }
 
     /// The query for [`Self::state`], for a wait that ends when members or resources have changed.

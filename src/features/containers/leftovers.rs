@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use super::{compose, mappings, old_unit};
 use crate::desired::{conditions, subjects};
 use crate::model::{
-    Command, Condition, Difference, NodeName, Observed, Output, Place, Program, Query, Script, Sentence, Step,
-    SubjectState, Verb, script,
+    Command, Condition, Difference, NodeName, Observed, Output, Place, Program, Query, Script, Sentence, Step, Verb,
+    script,
 };
 use crate::observed::PlanContext;
 use crate::observed::pacemaker::PacemakerState;
-use crate::plan::planner::{Assessment, POLL};
+use crate::plan::planner::Assessment;
 use crate::tools::node::installation::UNITS;
 use crate::tools::{node, succeeded};
 
@@ -39,8 +39,6 @@ pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
     let listed: Vec<_> = cx.spec.nodes.keys().map(|node| (node, cx.query(node, &query()))).collect();
     let Observed::Known(pacemaker) = PacemakerState::observed(cx) else { return };
     let entries: Vec<_> = mappings::with_containers(cx.spec).map(|it| (it.files(cx.spec), it)).collect();
-    let stopped = subjects::cib(cx.spec).is(SubjectState::FreeOfResources);
-    let (is_stopping, steps) = (pacemaker.stopping_resources().next().is_some(), found.steps.len());
     for (node, path) in listed.iter().flat_map(|(node, it)| it.known().into_iter().flatten().map(move |it| (*node, it)))
     {
         let Some(unit) = reader(path) else { continue };
@@ -48,17 +46,13 @@ pub(crate) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
             None if is_kept(cx, &pacemaker, &unit) => continue,
             None => [conditions::pacemaker_configured(cx.spec)]
                 .into_iter()
-                .chain(is_stopping.then(|| stopped.clone()))
+                .chain(pacemaker.is_stopping_removed().then(|| conditions::removed_stopped(cx.spec)))
                 .collect(),
             Some((_, entry)) if entry.service.is_omitted || old_unit::is_kept(entry.resource) => continue,
             Some((files, _)) if files.keys().any(|it| it.as_str() == path) => continue,
             Some(_) => vec![conditions::pacemaker_configured(cx.spec)],
         };
         found.add_step(removal(path, node, first));
-    }
-    if is_stopping && found.steps.len() > steps {
-        let wait = Step::wait(&subjects::cib(cx.spec), Verb::Stop, "Pacemaker to stop the removed containers", POLL);
-        found.add_step(wait.part("containers").provides(stopped));
     }
 }
 

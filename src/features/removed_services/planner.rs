@@ -12,7 +12,7 @@ use crate::model::{
 use crate::observed::PlanContext;
 use crate::observed::omitted::existing_volumes;
 use crate::observed::pacemaker::PacemakerState;
-use crate::plan::planner::{Assessment, POLL};
+use crate::plan::planner::Assessment;
 use crate::tools::{disks, node};
 
 pub(in crate::features) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) {
@@ -28,7 +28,7 @@ pub(in crate::features) fn assess(cx: &PlanContext<'_>, found: &mut Assessment) 
         let first = found.steps.len();
         let recorded = record_storage(cx, &service, found);
         if cx.intent.allow.permits(Risk::Destructive) {
-            let mut ready = await_stop(cx, &service, found);
+            let mut ready = stopped(cx, &service);
             ready.extend(service.storage.as_ref().map(|it| delete_volume(&service, &it.volume, &recorded, found)));
             service.nodes.iter().for_each(|node| clean(&service, node, &ready, found));
         } else if let Some((message, hint)) = kept(cx, &service) {
@@ -58,16 +58,11 @@ fn record_storage(cx: &PlanContext<'_>, service: &RemovedService<'_>, found: &mu
     all
 }
 
-fn await_stop(cx: &PlanContext<'_>, service: &RemovedService<'_>, found: &mut Assessment) -> Vec<Condition> {
-    let mut ready = Vec::from_iter(service.is_configured.then(|| conditions::pacemaker_configured(cx.spec)));
-    let is_stopping = PacemakerState::observed(cx).known().is_some_and(|it| it.stopping_resources().next().is_some());
-    if is_stopping && service.nodes.iter().any(|it| !it.left.is_empty()) {
-        let subject = subjects::service(service.name);
-        let wait = Step::wait(&subject, Verb::Release, format!("Pacemaker to stop service {}", service.name), POLL);
-        found.add_step(wait.provides(subject.is(SubjectState::Gone)));
-        ready.push(subject.is(SubjectState::Gone));
-    }
-    ready
+/// The conditions that the service no longer runs.
+fn stopped(cx: &PlanContext<'_>, service: &RemovedService<'_>) -> Vec<Condition> {
+    let is_stopping = PacemakerState::observed(cx).known().is_some_and(PacemakerState::is_stopping_removed);
+    let configured = service.is_configured.then(|| conditions::pacemaker_configured(cx.spec));
+    configured.into_iter().chain(is_stopping.then(|| conditions::removed_stopped(cx.spec))).collect()
 }
 
 /// Completes the steps that the stage has caused. Returns the condition that the volume is deleted.

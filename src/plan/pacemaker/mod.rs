@@ -162,7 +162,8 @@ fn configure(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     readiness::remove_members(cluster, found);
     check_measured(spec, &pacemaker.fence_times(), &mut found.findings);
     if let Some(conflict) = block_object_without_definition(cluster).or_else(|| adopted::conflict(cluster)) {
-        return found.add_step(conflict.provides(conditions::pacemaker_configured(spec)));
+        found.add_step(conflict.provides(conditions::pacemaker_configured(spec)));
+        return removed::await_stop(cluster, found);
     }
     let mut config = desired_config(cx, Some(pacemaker), found);
     let current = &pacemaker.cib.configuration;

@@ -2,15 +2,10 @@
 //! only when it has stopped.
 
 use super::context::{POLL, RunningCluster};
-use crate::desired::{Spec, VolumeState, conditions, subjects};
-use crate::model::{Condition, Difference, Lane, NodeName, Step, Subject, SubjectKind, SubjectState, Verb, VolumeName};
+use crate::desired::{VolumeState, conditions, subjects};
+use crate::model::{Difference, Lane, NodeName, Step, Subject, SubjectKind, SubjectState, Verb, VolumeName};
 use crate::plan::planner::Assessment;
 use crate::tools::mount;
-
-/// The condition that no removed resource runs.
-pub(super) fn stopped(spec: &Spec) -> Condition {
-    subjects::cib(spec).is(SubjectState::FreeOfResources)
-}
 
 pub(super) fn delete_stopped(cluster: &RunningCluster<'_>, found: &mut Assessment) {
     let RunningCluster { cx, pacemaker } = *cluster;
@@ -22,15 +17,18 @@ pub(super) fn delete_stopped(cluster: &RunningCluster<'_>, found: &mut Assessmen
     let step = Step::run(&subject, Verb::Cleanup, summary, cluster.place(), pacemaker.cib.delete_leaving())
         .in_lane(Lane::Cib)
         .requires(conditions::has_dc(cx.spec));
-    let is_stopping = pacemaker.stopping_resources().next().is_some();
-    let step = if is_stopping { step.requires(stopped(cx.spec)).provisional_if(true) } else { step };
+    let step = if pacemaker.is_stopping_removed() {
+        step.requires(conditions::removed_stopped(cx.spec)).provisional_if(true)
+    } else {
+        step
+    };
     found.add_step(Step { why, part_of: Some(subject.step_id(Verb::Configure)), ..step });
 }
 
-/// A new service with the address of a removed one would be found running, and would then lose that address.
+/// Plans the one wait for all steps that need the removed resources stopped, also those of later planners.
 pub(super) fn await_stop(cluster: &RunningCluster<'_>, found: &mut Assessment) {
-    let stopped = stopped(cluster.cx.spec);
-    if !found.steps.iter().any(|step| step.requires.contains(&stopped)) {
+    let stopped = conditions::removed_stopped(cluster.cx.spec);
+    if !cluster.pacemaker.is_stopping_removed() && !found.steps.iter().any(|step| step.requires.contains(&stopped)) {
         return;
     }
     let subject = subjects::cib(cluster.cx.spec);

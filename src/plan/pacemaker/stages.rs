@@ -12,7 +12,6 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::removed;
 use crate::desired::conditions;
 use crate::model::{Condition, PacemakerConfig, ServiceName, Verb};
 use crate::observed::pacemaker::PacemakerState;
@@ -70,7 +69,7 @@ impl Stage {
         let later = later_services(cx, pacemaker, found);
         let mut awaited: Vec<_> = later.iter().flat_map(|service| awaited_volumes(cx, service, found)).collect();
         if !later.is_empty() && pacemaker.is_some_and(|pacemaker| pacemaker.runs_removed_service(cx.spec)) {
-            awaited.push(removed::stopped(cx.spec));
+            awaited.push(conditions::removed_stopped(cx.spec));
         }
         let awaits_fencing = pacemaker.is_some_and(|it| it.state.members.iter().any(|member| member.unclean));
         let (current, config) = (Arc::clone(current), Arc::clone(config));
