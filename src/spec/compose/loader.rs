@@ -135,7 +135,7 @@ impl<'a> Project<'a> {
         let (room, left) = (self.room.get(), self.room.get().checked_sub(bytes + OVERHEAD).filter(|left| *left > 0));
         if left.is_none() && room > 0 {
             let message = "with all uses of its files and variables, the application is larger than 4 MiB";
-            self.log.error(at, "too-large", message, "put large files into an image, or on the storage");
+            self.log.error(at, "too-large", message, "put large files into a container image, or on the storage");
         }
         self.room.set(left.unwrap_or(0));
         left.is_some()
