@@ -6,9 +6,11 @@ use super::in_release;
 use crate::lab::harness::Release;
 use crate::lab::soak::office::guide::{Guide, NODES};
 
+/// Without `tls: false`, the same run would turn on TLS, which restarts the service once more.
 const SPEC: &str = "apiVersion: bricklayer/v1
 cluster: containers
 transport: {ssh: LOGIN}
+tls: false
 nodes:
   node01: {id: 1, disk: /glvol00, addresses: {management: 192.168.8.11}}
   node02: {id: 2, disk: /glvol00, addresses: {management: 192.168.8.12}}
