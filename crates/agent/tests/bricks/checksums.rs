@@ -143,7 +143,8 @@ mod soak {
     fn a_tree_block_that_the_service_cannot_read_is_repaired() {
         // A name is in the leaves of the files, and a new mount has read few of them.
         let script = "mkdir /mnt/files/folder; touch /mnt/files/folder/name-{1..2000}; image agent stop; image agent start
-            find_leaf name-1000; damage node01; find_leaf name-1500; damage node02
+            find_leaf name-1000; first=($shard $offset); find_leaf name-1500; damage node02
+            shard=${first[0]} offset=${first[1]} damage node01
             list() { ls -l /mnt/files/folder | grep -c name-; }
             status list 2>/dev/null; image agent monitor; await_repair; cat /var/log/glusterfs/image-data-repairs.log >&2
             list; noted; rm $run/block-repair.lock; image agent monitor; status test -e $run/block-repair.lock";
