@@ -80,15 +80,9 @@ impl Lab {
         Self::boot(nodes, release, &["--bare"])
     }
 
-    /// Boots virtual machines with Debian 12.
-    #[track_caller]
-    pub fn up_machines(nodes: &[&str]) -> Self {
-        Self::boot(nodes, Release::Bookworm, &["--machine"])
-    }
-
     /// Boots virtual machines with Debian 13, which run `AppArmor`.
     #[track_caller]
-    pub fn up_machines_with_apparmor(nodes: &[&str]) -> Self {
+    pub fn up_machines(nodes: &[&str]) -> Self {
         Self::boot(nodes, Release::Trixie, &["--machine"])
     }
 

@@ -10,7 +10,7 @@ readonly NODE_PACKAGES=(
   iproute2 iputils-arping iputils-ping nftables psmisc procps rsync
 )
 readonly PACKAGES=("${NODE_PACKAGES[@]}" curl dpkg-dev mmdebstrap openipmi python3 python3-psycopg2 snmpd tcpdump
-  busybox-static mariadb-client pebble python3-aiosmtpd smbclient)
+  busybox-static mariadb-client pebble python3-aiosmtpd smbclient libacl1-dev strace)
 # Units that these packages would start when this machine boots.
 readonly PACKAGE_UNITS=(glusterfs-server:glusterd corosync:corosync pacemaker:pacemaker
   corosync-qdevice:corosync-qdevice corosync-qnetd:corosync-qnetd postgresql-15:postgresql

@@ -14,7 +14,8 @@ fn suites() -> impl Iterator<Item = PathBuf> {
 
 #[test]
 fn every_soak_test_belongs_to_a_suite() {
-    let scripts: String = suites().map(|file| fs::read_to_string(file).unwrap()).collect();
+    let scripts: String =
+        suites().chain([root().join("tests/bench/lab")]).map(|file| fs::read_to_string(file).unwrap()).collect();
     let words = scripts.split(|c: char| !c.is_alphanumeric() && c != '_' && c != ':');
     let filters: Vec<_> = words.filter(|word| word.starts_with(MODULE) && *word != MODULE).collect();
 

@@ -96,11 +96,7 @@ pub fn text_of(time: SystemTime) -> String {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_table_that_was_dropped_after_a_failover_is_restored_with_every_row() {
-    assert_restores_a_dropped_table("ssh");
-}
-
-pub fn assert_restores_a_dropped_table(server: &str) {
-    let mut cluster = BackedUp::deploy(Release::Bookworm, server);
+    let mut cluster = BackedUp::deploy(Release::Bookworm, "ssh");
     let lab = &cluster.lab;
     let client = Client::start(lab, VIP);
     sleep(STEADY_TIME);

@@ -13,11 +13,7 @@ const STEPS: u64 = 10;
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn after_a_sigkill_at_any_step_the_next_apply_completes_the_deployment() {
-    kill_and_reapply(random_number(seed()));
-}
-
-/// Kills a first `apply` at a moment that `random` selects, and asserts that the next one completes its work.
-pub fn kill_and_reapply(random: u64) {
+    let random = random_number(seed());
     let lab = Lab::up(&["node01", "node02"]);
     let spec = lab.spec(&["node01", "node02"], PAIR);
     let (step, pause) = (1 + random % STEPS, Duration::from_millis((random >> 32) % 400));

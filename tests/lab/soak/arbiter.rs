@@ -13,9 +13,9 @@ use crate::lab::timing::failover::{NODES, SERVICE, STEADY_TIME, VIP};
 use crate::lab::timing::lockstep::faults::Fault::{
     self, Blackout, BrickDies, DiskStalls, PowerCut, RootIsFull, VolumeIsFull,
 };
+use crate::lab::timing::lockstep::with_image::WITH_IMAGE;
 
-const FAULTS: [Fault; 6] = [BrickDies, BrickDies, DiskStalls, RootIsFull, PowerCut, Blackout];
-const IMAGE: (&str, &str) = ("    path: /gldata00\n", "    path: /gldata00\n    image: {size: 1GiB}\n");
+const FAULTS: [Fault; 7] = [BrickDies, BrickDies, DiskStalls, RootIsFull, PowerCut, Blackout, VolumeIsFull];
 
 #[derive(Clone, Copy, PartialEq)]
 enum Storage {
@@ -26,37 +26,25 @@ enum Storage {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn an_image_loses_nothing_in_faults_of_bricks_and_nodes() {
-    series(Storage::Image, &FAULTS);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_full_image_leaves_no_change_half_done() {
-    series(Storage::Image, &[VolumeIsFull]);
+    series(Storage::Image);
 }
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn the_documented_steps_repair_a_plain_volume_after_faults_of_bricks_and_nodes() {
-    series(Storage::Plain, &FAULTS);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn the_documented_steps_repair_a_plain_volume_after_its_bricks_were_full() {
-    series(Storage::Plain, &[VolumeIsFull]);
+    series(Storage::Plain);
 }
 
 /// An arbiter covers one fault at a time, so each round ends with a healed volume. The healer of `GlusterFS` alone can
 /// leave differences, so the round also takes the steps in `docs/plain-volumes.md`.
-fn series(storage: Storage, faults: &[Fault]) {
+fn series(storage: Storage) {
     let is_plain = storage == Storage::Plain;
-    let edits: &[(&str, &str)] = if is_plain { &[] } else { &[IMAGE] };
+    let edits: &[(&str, &str)] = if is_plain { &[] } else { &[WITH_IMAGE] };
     let cluster = TunedCluster::with_arbiter_and(Release::Bookworm, edits);
     let (lab, mut dice) = (&cluster.lab, Dice(seed()));
     let client = if is_plain { Client::start(lab, VIP) } else { Client::start_with_witness(lab, VIP) };
     let victim = dice.pick(&NODES);
-    for (number, &fault) in (1..).zip(faults) {
+    for (number, fault) in (1..).zip(FAULTS) {
         sleep(STEADY_TIME);
         let node = if fault == VolumeIsFull { "node01" } else { victim };
         announce(number, &format!("{fault:?} on {node}"));

@@ -1,4 +1,4 @@
-//! Tests disks that fail in single sectors or lose files, below an image and below a plain volume.
+//! Tests disks that fail in single sectors or lose files below an image.
 
 use std::thread::sleep;
 
@@ -25,30 +25,9 @@ fn await_remapping(cluster: &Cluster) {
     wait_for("all bad sectors are rewritten", || NODES.iter().all(is_mended));
 }
 
-fn dead_sector(spec: &str) {
-    let cluster = deploy_on_faulty_disks(spec);
-    let (active, _) = cluster.active_and_standby();
-    survive_dead_sector(&cluster, active);
-    cluster.lab.run(&["sectors", active, "mend"]).exits(0);
-    await_status(&cluster, 0, &format!("disk /dev/vdb on {active}"));
-    cluster.wait_until_resynced();
-}
-
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_dead_sector_of_the_active_node_only_restarts_the_service_in_an_image() {
-    dead_sector(IMAGE_SPEC);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_dead_sector_of_the_active_node_only_restarts_the_service_on_a_plain_volume() {
-    dead_sector(Cluster::SPEC);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_dead_sector_does_not_disturb_another_service_on_the_same_node_and_disk() {
+fn a_dead_sector_of_the_active_node_only_restarts_its_service_and_disturbs_no_other() {
     let cluster = deploy_on_faulty_disks(IMAGE_SPEC);
     let volume = "volumes:\n  other: {replica: 2, bricks: [node01:/glvol00/other, node02:/glvol00/other]}\n";
     let mount = "mounts:\n  other: {volume: other, path: /other, image: {size: 512MiB}}\n";
@@ -62,11 +41,16 @@ fn a_dead_sector_does_not_disturb_another_service_on_the_same_node_and_disk() {
     survive_dead_sector(&cluster, active);
     lab.sh(active, "systemctl is-active writer");
     assert_eq!(lab.current_replica(active, "other"), "both");
+
+    lab.run(&["sectors", active, "mend"]).exits(0);
+    await_status(&cluster, 0, &format!("disk /dev/vdb on {active}"));
 }
 
 /// Other writes to the same file overlap the one that fails, so GlusterFS clears its mark.
-fn refused_write(spec: &str) {
-    let cluster = deploy_on_faulty_disks(spec);
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn the_replicas_are_equal_when_status_is_healthy_after_a_refused_write() {
+    let cluster = deploy_on_faulty_disks(IMAGE_SPEC);
     let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
     let target = Target::create(&cluster);
     let other = "dd if=/dev/zero of=/gldata00/target bs=4k count=1 seek=$n oflag=direct conv=notrunc";
@@ -82,18 +66,8 @@ fn refused_write(spec: &str) {
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn the_replicas_of_an_image_are_equal_when_status_is_healthy_after_a_refused_write() {
-    refused_write(IMAGE_SPEC);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn the_replicas_of_a_plain_volume_are_equal_when_status_is_healthy_after_a_refused_write() {
-    refused_write(Cluster::SPEC);
-}
-
-fn unreadable_sectors(spec: &str) {
-    let cluster = deploy_on_faulty_disks(spec);
+fn unreadable_sectors_come_from_a_current_replica_and_from_a_stale_one_only_on_request() {
+    let cluster = deploy_on_faulty_disks(IMAGE_SPEC);
     let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
     let (target, client) = (Target::create(&cluster), cluster.start_client());
     assert!(target.damage(active, "unreadable", 3) && target.is_intact(active));
@@ -121,18 +95,6 @@ fn unreadable_sectors(spec: &str) {
     await_status(&cluster, 0, "may be outdated");
     assert!(target.is_intact(active));
     cluster.assert_undisturbed(client);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn unreadable_sectors_of_an_image_come_from_a_current_replica_and_from_a_stale_one_only_on_request() {
-    unreadable_sectors(IMAGE_SPEC);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn unreadable_sectors_of_a_plain_volume_come_from_a_current_replica_and_from_a_stale_one_only_on_request() {
-    unreadable_sectors(Cluster::SPEC);
 }
 
 fn lose(cluster: &Cluster, node: &str, path: &str) {

@@ -3,7 +3,8 @@
 use serde_json::Value;
 
 use crate::lab::harness::Lab;
-use crate::lab::timing::failover::{SERVICE, VIP, deploy};
+use crate::lab::timing::failover::{NODES, SERVICE, VIP, deploy_on};
+use crate::lab::timing::lockstep::with_image::WITH_IMAGE;
 
 /// Runs the shortest possible benchmark, and returns its result and the names of its workloads.
 #[track_caller]
@@ -27,7 +28,7 @@ fn assert_nothing_is_left(lab: &Lab) {
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_benchmark_of_a_database_leaves_nothing_behind_even_if_it_is_interrupted() {
     let archive = "settings: {archive_mode: on, archive_command: 'true'}\n          access:";
-    let (lab, spec) = deploy(&[("access:", archive)]);
+    let (lab, spec) = deploy_on(Lab::up(&NODES), &[("access:", archive), WITH_IMAGE]);
     assert_eq!(lab.psql(VIP, "show shared_preload_libraries").trim(), "pg_prewarm");
     assert!(!lab.bricklayer(&["status", "-v", &spec]).stdout.contains("not tuned"));
     let databases = lab.databases(VIP);
@@ -64,7 +65,7 @@ fn a_benchmark_of_a_database_leaves_nothing_behind_even_if_it_is_interrupted() {
     std::fs::write(&spec, text.split("      - postgresql:").next().unwrap()).unwrap();
     let (result, workloads) = bench(&lab, &spec, &[]);
     assert_eq!(workloads, "small-files list-directory write-large-file read-large-file");
-    assert_eq!(result["advice"].to_string().contains("turns off caches"), !text.contains(" image:"), "{result:#}");
+    assert!(!result["advice"].to_string().contains("turns off caches"), "{result:#}");
 
     let running = lab.start(&["bench", SERVICE, &spec, "--yes", "--size=15MB"]);
     lab.wait_until("node01", "test -d /glvol00/bricklayer-bench");

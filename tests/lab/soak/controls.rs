@@ -183,24 +183,14 @@ fn rotate_and_remove(lab: &Lab) {
         .exits(2);
 }
 
-fn run_all(release: Release) {
-    let guide = Guide::on_bare_nodes(release, "files.yaml");
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn the_nodes_need_no_operator() {
+    let guide = Guide::on_bare_nodes(Release::Trixie, "files.yaml");
     let (lab, inbox) = (&guide.lab, deploy(&guide));
     lose_bricks(&guide);
     edit_on_both_sides(&guide);
     follow_the_message(lab, &inbox);
     restore_from_a_new_folder(lab);
     rotate_and_remove(lab);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_12_the_nodes_need_no_operator() {
-    run_all(Release::Bookworm);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_13_the_nodes_need_no_operator() {
-    run_all(Release::Trixie);
 }

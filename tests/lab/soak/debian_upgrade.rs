@@ -9,6 +9,7 @@ use std::time::Duration;
 use super::power::TunedCluster;
 use crate::lab::harness::{Client, FinishedCommand, Lab, Release, TUNED_SPEC, now, report};
 use crate::lab::timing::failover::{NODES, SERVICE, STEADY_TIME, VIP};
+use crate::lab::timing::lockstep::with_image::WITH_IMAGE;
 
 /// The exit status of `timeout`.
 const TIMED_OUT: i32 = 124;
@@ -36,7 +37,7 @@ fn deploy() -> TunedCluster {
     let backup = format!(
         "\nbackups:\n  nightly: {{service: {SERVICE}, password: {{file: ./password}}, repository: {repository}}}\nservices:"
     );
-    let spec = lab.spec_from(TUNED_SPEC, &[("token: 3s", "token: 10s"), ("\nservices:", &backup)]);
+    let spec = lab.spec_from(TUNED_SPEC, &[("token: 3s", "token: 10s"), ("\nservices:", &backup), WITH_IMAGE]);
     let cluster = TunedCluster { lab, spec, nodes: &NODES };
     apply(&cluster).exits(0);
     wait_for_backups(&cluster, "node01", 1);

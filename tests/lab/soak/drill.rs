@@ -8,6 +8,7 @@ use super::power::TunedCluster;
 use crate::drill::assert_complete;
 use crate::lab::harness::{Client, FinishedCommand, Lab, Release, now, report};
 use crate::lab::timing::failover::{NODES, SERVICE, VIP};
+use crate::lab::timing::lockstep::with_image::WITH_IMAGE;
 
 const IS_CUT: &str = "nft list table inet bricklayer-drill | grep -q expires";
 const LEFTOVERS: &str = "\
@@ -33,7 +34,7 @@ fn assert_restored(cluster: &TunedCluster) {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_drill_runs_all_scenarios_survives_a_kill_and_finds_lost_rows() {
-    let cluster = TunedCluster::in_lockstep();
+    let cluster = TunedCluster::deploy(Release::Bookworm, &NODES, &[WITH_IMAGE]);
     let lab = &cluster.lab;
     let (client, began) = (Client::start(lab, VIP), now());
     assert_complete(&drill(&cluster, &[], 0));

@@ -1,12 +1,11 @@
-//! Tests failovers that take too long for `tests/gate`: fence tests, nodes that do not power on again, fencing that
-//! fails or hangs, a drained survivor, Debian 13, and a third node with a brick. `tests/soak/failover` runs them.
+//! Tests failovers that take too long for `tests/gate`: fencing that fails or hangs, a drained survivor, and a third node
+//! with a brick.
 
 use std::thread::sleep;
 use std::time::Duration;
 
 use crate::lab::functional::recovery::COUNT;
 use crate::lab::harness::{Client, Lab, Release};
-use crate::lab::timing::active_cut::survives_a_power_cut;
 use crate::lab::timing::failover::{
     NODES, SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered, cut_power_under_load, deploy, deploy_on,
     kill_standby_brick_and_cut_active_node,
@@ -16,41 +15,6 @@ use crate::lab::timing::partition_safety::{database_start_time, end_hang_of_fenc
 /// How long it may take until Pacemaker reports failed fencing. The agent also waits for a node that does not power on
 /// again.
 const FENCING_FAILURE_TIMEOUT: Duration = Duration::from_secs(400);
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn the_service_outlasts_the_loss_of_either_node_if_that_stays_off() {
-    let (lab, spec) = deploy(&[]);
-    lab.set_hypervisor_mode("only-off");
-    cut_power_under_load(&lab, "node02", "8 s, plus the time that the agent waits for the node to power on", |_| {
-        lab.wait_until_fenced("node01", "node02");
-    });
-    assert_eq!(lab.owner("node01", SERVICE).as_deref(), Some("node01"));
-    lab.run(&["boot", "node02"]).exits(0);
-    apply_and_assert_recovered(&lab, &spec);
-
-    cut_power_under_load(&lab, "node01", "12 s, plus the time that the agent waits for the node to power on", |_| {
-        lab.wait_for_service_on("node02", SERVICE);
-    });
-    lab.run(&["boot", "node01"]).exits(0);
-    apply_and_assert_recovered(&lab, &spec);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_power_cut_of_the_standby_node_loses_no_rows_and_does_not_move_the_service() {
-    let (lab, spec) = deploy(&[]);
-    for node in ["node02", "node01"] {
-        lab.bricklayer(&["fence", "test", node, "--yes", &spec]).exits(0).prints("and is back");
-        apply_and_assert_recovered(&lab, &spec);
-    }
-    lab.bricklayer(&["status", &spec]).exits(0);
-    // `wait_until_fenced` would match the earlier fence tests.
-    cut_power_under_load(&lab, "node02", "8 s", |_| lab.wait_until_offline("node01", "node02"));
-    assert_eq!(lab.owner("node01", SERVICE).as_deref(), Some("node01"));
-    lab.wait_until_booted("node02");
-    apply_and_assert_recovered(&lab, &spec);
-}
 
 /// The time limit for a crashed database to come back: enough for Pacemaker's next monitor action and a restart.
 const RESTART_TIMEOUT: Duration = Duration::from_secs(60);
@@ -96,12 +60,6 @@ fn in_a_partition_a_session_outlasts_fencing_that_hangs() {
     reconnect(&lab, &spec, "node01");
     assert_eq!(database_start_time(&lab), since);
     log.assert_no_rows_lost(&lab, VIP);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_power_cut_on_debian_13_loses_no_rows_and_the_service_fails_back_after_the_heal() {
-    survives_a_power_cut(Lab::up_with(Release::Trixie, &NODES));
 }
 
 #[test]

@@ -155,18 +155,8 @@ impl Office {
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_12_an_earlier_version_comes_back() {
-    run_all(Release::Bookworm);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_13_an_earlier_version_comes_back() {
-    run_all(Release::Trixie);
-}
-
-fn run_all(release: Release) {
-    let office = Office::deploy(release);
+fn an_earlier_version_comes_back() {
+    let office = Office::deploy(Release::Bookworm);
     office.with_snapshots_only();
     office.with_backups();
     office.with_faults();

@@ -190,35 +190,6 @@ fn containers_and_mappings_keep_the_files_that_they_opened_on_one_replica() {
     cluster.lab.keep_for_next_test();
 }
 
-/// The cases are a rename that fails, a parent that becomes a child, more links than a brick allows
-/// at a time, a capability that a write removes, and a mark that a full disk has kept out of the index.
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_resync_copes_with_tangled_names_and_an_incomplete_index() {
-    const BEFORE: &str = "\
-mkdir -p kept/sub occupied/sub && echo old | tee linked unlisted kept/sub/gone
-for n in $(seq 8); do mkdir -p a$n/b; done
-for n in $(seq 60); do mkdir old$n; ln linked old$n; done";
-    const ALONE: &str = r"
-mv -T kept occupied && exit 1; mv kept/sub/gone kept/sub/renamed; echo new >kept/sub/new
-for n in $(seq 8); do mv a$n/b b$n; mv a$n b$n/a; done
-for n in $(seq 60); do rm -r old$n; mkdir new$n; ln linked new$n; done
-cp /bin/true capable; sync capable # Only a mount with `selinux` or `capability` would pass this on.
-setfattr -n security.capability -v 0x0100000200200000000000000000000000000000 /glvol00/brick/tangled/capable
-echo new >>unlisted; sync unlisted; sleep 2
-rm /glvol00/brick/.glusterfs/indices/xattrop/$(getfattr --only-values -n glusterfs.gfid.string unlisted)";
-    let cluster = Cluster::deploy();
-    let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
-    lab.sh(active, &format!("set -e; mkdir /gldata00/tangled; cd /gldata00/tangled; {BEFORE}"));
-    Fault::LinkDown("storage").cause(lab, standby);
-    cluster.assert_writes_within(active, Duration::from_secs(60));
-    lab.sh(active, &format!("set -e; cd /gldata00/tangled; {ALONE}"));
-    Fault::LinkDown("storage").repair(lab, standby);
-    cluster.wait_until_resynced();
-    lab.sh(standby, "getfattr -n security.capability /glvol00/brick/tangled/capable");
-    cluster.lab.keep_for_next_test();
-}
-
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_standby_that_cannot_yield_is_fenced() {

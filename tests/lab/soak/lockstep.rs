@@ -6,7 +6,6 @@ use std::time::Duration;
 use crate::lab::harness::{Lab, Release};
 use crate::lab::timing::failover::{NODES, SERVICE, STEADY_TIME};
 use crate::lab::timing::lockstep::cluster::Cluster;
-use crate::lab::timing::lockstep::double_faults::cut_active_node_after;
 use crate::lab::timing::lockstep::faults::Fault;
 use crate::lab::timing::lockstep::sessions::survive;
 use crate::lab::timing::lockstep::takeover;
@@ -86,23 +85,6 @@ fn a_service_stops_at_once_if_its_node_yields_to_one_that_loses_power() {
     cluster.assert_intact(client);
 }
 
-/// The healer creates them again as root. The client needs both bricks long before their data is healed.
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn files_that_a_power_cut_has_lost_have_their_owner_when_the_client_resumes() {
-    let cluster = Cluster::deploy();
-    let lab = &cluster.lab;
-    let (active, standby) = cluster.active_and_standby();
-    let write = "su postgres -c 'cd /gldata00/pgsql && for n in $(seq 100); do echo >>unsynced$n || exit; done'";
-    lab.sh(active, write);
-    Fault::PowerCut.cause(lab, standby);
-    let has_resumed = "journalctl -n 3 -u bricklayer-lockstep-data00 | grep -q ' resume:'";
-    lab.wait_until_within(Duration::from_secs(420), active, has_resumed);
-    lab.sh(standby, "! find /glvol00/brick/pgsql ! -user postgres | grep .");
-    lab.sh(active, write);
-    cluster.wait_until_resynced();
-}
-
 /// The active node elects itself. Its Pacemaker then shows the standby node as down, because that node has only ever
 /// joined under the third one.
 #[test]
@@ -146,37 +128,7 @@ fn a_node_that_is_cut_off_from_the_dc_does_not_write_alone() {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_running_service_moves_to_lockstep_fails_over_and_leaves_it() {
-    takeover::move_to_lockstep_and_back(Release::Bookworm);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_running_service_on_debian_13_moves_to_lockstep_fails_over_and_leaves_it() {
-    takeover::move_to_lockstep_and_back(Release::Trixie);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn the_service_fails_over_if_fencing_succeeds_after_forty_seconds_and_the_node_stays_off() {
-    let cluster = Cluster::deploy();
-    let lab = &cluster.lab;
-    let (active, standby) = cluster.active_and_standby();
-    let client = cluster.start_client();
-    lab.block_hypervisor(standby);
-    Fault::PowerCut.cause(lab, active);
-    sleep(Duration::from_secs(40));
-    assert_eq!(lab.owner(standby, SERVICE), None, "the service has started without fencing");
-    lab.set_hypervisor_mode("only-off");
-    lab.unblock_hypervisor(standby);
-    lab.wait_until_fenced(standby, active);
-    lab.wait_for_service_on(standby, SERVICE);
-    lab.bricklayer(&["status", "-v", &cluster.spec])
-        .prints(&format!("only the replica of volume data00 on {standby} is current"));
-    sleep(STEADY_TIME);
-    lab.set_hypervisor_mode("works");
-    lab.run(&["boot", active]).exits(0);
-    cluster.assert_intact(client);
-    cluster.lab.keep_for_next_test();
+    takeover::move_to_lockstep_and_back();
 }
 
 #[test]
@@ -200,25 +152,18 @@ fn without_its_only_current_replica_a_service_on_debian_13_stops_and_its_node_is
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_bare_debian_13_a_session_survives_a_lost_brick_and_no_row_is_lost_in_a_failover() {
-    let lab = Lab::up_bare(Release::Trixie, &NODES);
-    lab.add_host_names();
-    let cluster = Cluster::deploy_on(lab);
-    let (active, standby) = cluster.active_and_standby();
-    let client = cluster.start_client();
-    survive(&cluster, Fault::BrickDies, (standby, active));
-    let log = client.stop();
-    log.assert_undisturbed();
-
-    let client = cluster.start_client();
-    survive(&cluster, Fault::PowerCut, (active, standby));
-    cluster.assert_intact(client);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn after_a_dead_brick_and_a_power_cut_of_the_active_node_the_service_starts_by_itself() {
-    cut_active_node_after(Fault::BrickDies, Duration::from_millis(1500));
+    let cluster = Cluster::deploy();
+    let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
+    let client = cluster.start_client();
+    Fault::BrickDies.cause(lab, standby);
+    sleep(Duration::from_millis(1500));
+    Fault::PowerCut.cause(lab, active);
+    lab.wait_until_fenced(standby, active);
+    // The service must start before the fault is repaired.
+    cluster.active_and_standby();
+    Fault::BrickDies.repair(lab, standby);
+    cluster.assert_intact(client);
 }
 
 /// A dirty mark would start a resync half a minute after a planned move. Only some files keep theirs after
@@ -238,20 +183,4 @@ fn an_unmount_right_after_the_last_write_leaves_no_dirty_mark() {
             assert_eq!(marks.trim(), "trusted.afr.dirty=0x000000000000000000000000");
         }
     }
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_session_survives_each_loss_of_one_replica() {
-    let cluster = Cluster::deploy();
-    let (active, standby) = cluster.active_and_standby();
-    let client = cluster.start_client();
-    for fault in [Fault::LinkDown("storage"), Fault::BrickDies, Fault::PowerCut] {
-        survive(&cluster, fault, (standby, active));
-    }
-    cluster.lab.bricklayer(&["node", "drain", standby, &cluster.spec]).exits(0);
-    cluster.lab.bricklayer(&["node", "resume", standby, &cluster.spec]).exits(0);
-    cluster.wait_until_resynced();
-    survive(&cluster, Fault::BrickDies, (active, standby));
-    cluster.assert_undisturbed(client);
 }

@@ -50,8 +50,10 @@ fn drop_packets(lab: &Lab, node: &str, hook: &str, port: u16) {
     lab.sh(node, &format!("nft 'table inet wall {{ {chain}; }}'"));
 }
 
-fn run_all(release: Release) {
-    let guide = Guide::on_bare_nodes(release, "all.yaml");
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn status_is_right_about_services_that_meet() {
+    let guide = Guide::on_bare_nodes(Release::Bookworm, "all.yaml");
     let lab = &guide.lab;
     let status = || guide.run("status -o json");
     lab.run_for_all("registry").exits(0);
@@ -107,16 +109,4 @@ fn run_all(release: Release) {
     lab.sh(second, &format!("crm_resource --move --resource db --node {first}"));
     lab.wait_until(second, "cibadmin -Q | grep 'fail-count-db-apache2.*INFINITY'");
     status().exits(2).prints("Address already in use");
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_12_status_is_right_about_services_that_meet() {
-    run_all(Release::Bookworm);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_13_status_is_right_about_services_that_meet() {
-    run_all(Release::Trixie);
 }

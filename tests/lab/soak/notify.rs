@@ -111,6 +111,12 @@ fn the_mail_and_status_begin_with_the_same_effect_and_cause() {
     let cluster = BackedUp::boot(Release::Bookworm, "ssh");
     edit(&cluster, "    path: /gldata00\n", "    path: /gldata00\n    image: {size: 600MiB}\n");
     let (lab, mut inbox) = (&cluster.lab, deploy(&cluster));
+    lab.run(&["repository", "ssh", "off"]).exits(0);
+    let mail = assert_both_say(&cluster, &mut inbox, "service01 is running on node01", "backup nightly fails");
+    lab.run(&["repository", "ssh"]).exits(0);
+    lab.shell(command_of(&mail)).exits(0);
+    inbox.read_until(&["all clear", "OK: service01 is running on node01."]);
+
     // The plug is pulled while the nodes take a move for planned.
     cluster.run("backup run nightly").exits(0);
     lab.set_hypervisor_mode("only-off");
@@ -122,18 +128,6 @@ fn the_mail_and_status_begin_with_the_same_effect_and_cause() {
     let mail =
         assert_both_say(&cluster, &mut inbox, "service01 cannot save changes", "the storage of service01 is full");
     assert!(command_of(&mail).starts_with("bricklayer apply") && mail.contains("\n- node01 is off or"), "{mail}");
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn the_command_in_the_mail_ends_the_failure_of_a_backup() {
-    let cluster = BackedUp::boot(Release::Bookworm, "ssh");
-    let (lab, mut inbox) = (&cluster.lab, deploy(&cluster));
-    lab.run(&["repository", "ssh", "off"]).exits(0);
-    let mail = assert_both_say(&cluster, &mut inbox, "service01 is running on node01", "backup nightly fails");
-    lab.run(&["repository", "ssh"]).exits(0);
-    lab.shell(command_of(&mail)).exits(0);
-    inbox.read_until(&["all clear", "OK: service01 is running on node01."]);
 }
 
 /// `web` serves a page that its check fetches. `app` cannot start while `/run/broken` exists, and then logs its secret.

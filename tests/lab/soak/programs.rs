@@ -164,24 +164,14 @@ impl Office {
     }
 }
 
-fn run_all(release: Release) {
-    let office = Office::deploy(release);
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn programs_are_set_up_changed_and_recovered() {
+    let office = Office::deploy(Release::Bookworm);
     office.change_files();
     office.update_and_renumber_the_standby();
     office.hang_both_programs();
     office.lose_the_standby_and_the_fence_device();
     office.lose_the_active_node();
     office.replace_a_directory_with_a_link();
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_12_programs_are_set_up_changed_and_recovered() {
-    run_all(Release::Bookworm);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_13_programs_are_set_up_changed_and_recovered() {
-    run_all(Release::Trixie);
 }

@@ -6,6 +6,7 @@ use std::thread::sleep;
 use crate::lab::functional::backups::{BackedUp, NODES};
 use crate::lab::harness::{Client, Lab, Release, now, report};
 use crate::lab::timing::failover::{SERVICE, STEADY_TIME, VIP};
+use crate::lab::timing::lockstep::with_image::WITH_IMAGE;
 
 /// Lists the files of a node that no package has brought. Logs and caches are left out.
 const LIST_FILES: &str = r"export TMPDIR=/dev/shm LC_ALL=C
@@ -97,6 +98,7 @@ fn rename_and_readdress(cluster: &BackedUp, text: &str) -> String {
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_removed_cluster_leaves_only_its_data_and_is_deployed_again_with_every_row() {
     let cluster = BackedUp::boot(Release::Bookworm, "ssh");
+    cluster.edit(WITH_IMAGE.0, WITH_IMAGE.1);
     let (lab, text) = (&cluster.lab, std::fs::read_to_string(&cluster.spec).unwrap());
     let before = files(lab);
     cluster.run("apply --yes").exits(0);

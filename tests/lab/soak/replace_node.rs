@@ -6,8 +6,9 @@ use std::time::Instant;
 
 use crate::lab::harness::{Client, Lab, report};
 use crate::lab::timing::failover::{
-    MAX_OUTAGE, MAX_RESYNC_PAUSE, SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered, deploy,
+    MAX_OUTAGE, MAX_RESYNC_PAUSE, NODES, SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered, deploy, deploy_on,
 };
+use crate::lab::timing::lockstep::with_image::WITH_IMAGE;
 
 /// Turns a cluster node into a new machine with the same name: no cluster configuration, and an empty file system for
 /// bricks.
@@ -58,7 +59,7 @@ pub fn assert_nothing_lost(lab: &Lab, spec: &str, client: Client, stops: usize) 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn replacing_a_lost_node_under_load_loses_no_rows() {
-    let (lab, spec) = deploy(&[]);
+    let (lab, spec) = deploy_on(Lab::up(&NODES), &[WITH_IMAGE]);
     let client = reinstall_node02_under_load(&lab);
 
     let plan = lab.bricklayer(&["apply", "--yes", "--timeout", "60s", &spec]);

@@ -170,8 +170,10 @@ impl Application {
     }
 }
 
-fn with_snapshots(release: Release) {
-    let app = Application::deploy(release, "btrfs");
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_backup_reads_a_snapshot_and_stops_nothing() {
+    let app = Application::deploy(Release::Trixie, "btrfs");
     app.assert_a_backup_reads_a_snapshot();
     app.assert_a_move_ends_a_backup();
     app.assert_a_restore_is_no_flood();
@@ -198,18 +200,6 @@ fn overwrite(release: Release, filesystem: &str) {
         assert!(!guide.lab.succeeds(app.node(), &format!("{torn} | grep .")));
         app.assert_no_snapshot_is_held();
     }
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_12_a_backup_reads_a_snapshot_and_stops_nothing() {
-    with_snapshots(Release::Bookworm);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_13_a_backup_reads_a_snapshot_and_stops_nothing() {
-    with_snapshots(Release::Trixie);
 }
 
 #[test]

@@ -77,8 +77,10 @@ fn flood(guide: &Guide, inbox: &mut Inbox<'_>) {
     guide.run("status").exits(0).prints("removed early");
 }
 
-fn run_all(release: Release) {
-    let guide = Guide::on_bare_nodes(release, "files.yaml");
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_share_has_previous_versions_and_survives_a_flood() {
+    let guide = Guide::on_bare_nodes(Release::Trixie, "files.yaml");
     guide.run("init --template samba").exits(0);
     guide.adapt();
     guide.add_bob();
@@ -89,16 +91,4 @@ fn run_all(release: Release) {
     guide.run("snapshot rollback files --to 2020-01-01T00.00.00Z --yes").exits(1).prints("has no snapshot");
     flood(&guide, &mut inbox);
     previous_version_after_a_pulled_plug(&guide);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_12_a_share_has_previous_versions_and_survives_a_flood() {
-    run_all(Release::Bookworm);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_13_a_share_has_previous_versions_and_survives_a_flood() {
-    run_all(Release::Trixie);
 }

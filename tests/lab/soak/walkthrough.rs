@@ -11,18 +11,7 @@ const SERVICE: &str = "service01";
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn the_article_works_from_bare_nodes_to_relocating_the_service_back() {
-    follow_the_article(&Lab::up_bare(Release::Bookworm, &NODES));
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn the_article_works_on_debian_13() {
-    let lab = Lab::up_bare(Release::Trixie, &["node01", "node02"]);
-    follow_the_article(&lab);
-    lab.assert_no_deprecation_warnings();
-}
-
-fn follow_the_article(lab: &Lab) {
+    let lab = &Lab::up_bare(Release::Trixie, &NODES);
     let spec = lab.spec_from("postgres-ha.yaml", &[]);
     lab.add_host_names();
     // The spec refers to a key that must already exist on the nodes.
@@ -87,4 +76,5 @@ fn follow_the_article(lab: &Lab) {
     // The move leaves no constraint behind, and nothing remains to be changed.
     assert!(!lab.sh("node01", "cibadmin -Q -o constraints").contains("cli-"));
     assert_eq!(lab.plan(&spec).code, 0);
+    lab.assert_no_deprecation_warnings();
 }

@@ -79,8 +79,10 @@ impl Office {
     }
 }
 
-fn pull_each_plug(release: Release) {
-    let office = Office::deploy(release);
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_client_loses_nothing_through_a_pulled_plug_of_each_node() {
+    let office = Office::deploy(Release::Trixie);
     let Office { lab, spec } = &office;
     let key = |node| lab.sh(node, "certutil -K -d /etc/corosync/qdevice/net/nssdb | grep 'Cluster Cert'");
     assert_ne!(key(NODES[0]), key(NODES[1]));
@@ -99,18 +101,6 @@ fn pull_each_plug(release: Release) {
     }
     client.stop().assert_no_rows_lost(lab, VIP);
     lab.apply(spec).exits(0).prints("no changes");
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_client_loses_nothing_through_a_pulled_plug_of_each_node_on_debian_12() {
-    pull_each_plug(Release::Bookworm);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_client_loses_nothing_through_a_pulled_plug_of_each_node_on_debian_13() {
-    pull_each_plug(Release::Trixie);
 }
 
 #[test]

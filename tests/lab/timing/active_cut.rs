@@ -8,17 +8,12 @@ use crate::lab::timing::failover::{NODES, SERVICE, apply_and_assert_recovered, c
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_power_cut_of_the_active_node_loses_no_rows_and_the_service_fails_back_after_the_heal() {
-    survives_a_power_cut(Lab::up(&NODES)).keep_for_next_test();
-}
-
-#[track_caller]
-pub fn survives_a_power_cut(lab: Lab) -> Lab {
-    let (lab, spec) = deploy_on(lab, &[]);
+    let (lab, spec) = deploy_on(Lab::up(&NODES), &[]);
     let outage = cut_power_under_load(&lab, "node01", "12 s", |_| lab.wait_for_service_on("node02", SERVICE));
     lab.wait_until_booted("node01");
     apply_and_assert_recovered(&lab, &spec);
     assert_history_matches(&lab, &spec, outage);
-    lab
+    lab.keep_for_next_test();
 }
 
 /// Asserts that `status --history` reports the power cut of node01 as the client measured it.

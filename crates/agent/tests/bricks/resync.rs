@@ -117,6 +117,57 @@ fn a_checkpoint_covers_only_the_contents_of_older_files() {
     Resync::new(&pair, Compare::All).assert_copies();
 }
 
+/// The cases are a rename that fails, a parent that becomes a child, more links than a brick allows at a time, a capability
+/// that a write removes, and a mark that a full disk has kept out of the index.
+#[test]
+#[ignore = "needs root and GlusterFS, see README.md"]
+fn tangled_names_and_an_incomplete_index_are_copied() {
+    let pair = Pair::start();
+    pair.write(
+        "mkdir -p kept/sub occupied/sub; echo old | tee linked unlisted kept/sub/gone
+        for n in {1..8}; do mkdir -p a$n/b; done
+        for n in {1..60}; do mkdir old$n; ln linked old$n; done",
+    );
+    pair.write_alone(
+        "if mv -T kept occupied; then exit 1; fi; mv kept/sub/gone kept/sub/renamed; echo new >kept/sub/new
+        for n in {1..8}; do mv a$n/b b$n; mv a$n b$n/a; done
+        for n in {1..60}; do rm -r old$n; mkdir new$n; ln linked new$n; done
+        cp /bin/true capable; echo new >>unlisted
+        getfattr --only-values -n glusterfs.gfid.string unlisted >/run/unlisted",
+    );
+    // Only a mount with `selinux` or `capability` would pass the attribute on.
+    pair.on_brick("node01", "setfattr -n security.capability -v 0x0100000200200000000000000000000000000000 capable");
+    pair.on_brick("node01", "rm .glusterfs/indices/xattrop/$(</run/unlisted)");
+    Resync::new(&pair, Compare::Nothing).assert_copies();
+    pair.on_brick("node02", "getfattr -n security.capability capable");
+}
+
+/// The healer's path depends on the order in which it meets the old and the new name, so this renames many files.
+#[test]
+#[ignore = "needs root and GlusterFS, see README.md"]
+fn a_rename_in_each_of_two_outages_leaves_equal_replicas() {
+    let (pair, each) = (Pair::start(), |command| format!("for n in {{1..8}}; do {command}; done"));
+    pair.write(&each("echo $n >a$n"));
+    for rename in ["mv a$n b$n", "mv b$n c$n"] {
+        pair.write_alone(&each(rename));
+        Resync::new(&pair, Compare::Nothing).assert_copies();
+    }
+    pair.write(&each("echo other >b$n"));
+    assert_eq!(pair.on_brick("node02", "cat c? | xargs"), "1 2 3 4 5 6 7 8");
+}
+
+/// The healer creates them again as root. The client needs both bricks long before their data is healed.
+#[test]
+#[ignore = "needs root and GlusterFS, see README.md"]
+fn large_files_that_a_power_cut_has_lost_have_their_owner_when_the_client_resumes() {
+    let pair = Pair::start();
+    let write = "for n in {1..20}; do head -c 2M /dev/urandom >file$n; chown 7 file$n; done";
+    pair.sh(&format!("attach; (cd /mnt; {write}); detach"));
+    pair.on_brick("node02", "for file in file*; do find . -samefile $file -delete; done");
+    Resync::new(&pair, Compare::All).mark().heal_before_pause().pause();
+    assert_eq!(pair.on_brick("node02", "find file* -user 7 | wc -l"), "20");
+}
+
 mod soak {
     use super::*;
 

@@ -136,7 +136,7 @@ impl Office {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn certificates_are_renewed_and_outlast_faults() {
-    let office = Office::new(Guide::on_bare_nodes(Release::Trixie, "office.yaml"), PDU);
+    let office = Office::new(Release::Trixie);
     let (guide, lab) = (&office.guide, &office.guide.lab);
     let spec = fs::read_to_string(lab.path(guide.spec)).unwrap();
     fs::write(lab.path(guide.spec), format!("{}{SERVICES}", spec.split_once("  files:\n").unwrap().0)).unwrap();

@@ -2,7 +2,6 @@
 //! source.
 
 mod faults;
-mod machines;
 
 use std::fs;
 use std::thread::sleep;
@@ -30,12 +29,11 @@ for frame in b'\x81\x02hi', b'\x81\x02ho':
 
 struct Office {
     guide: Guide,
-    /// Only ends a hang.
-    patience: Duration,
 }
 
 impl Office {
-    fn new(guide: Guide, fencing: &str) -> Self {
+    fn new(release: Release) -> Self {
+        let guide = Guide::on_bare_nodes(release, "office.yaml");
         let (lab, fixtures) = (&guide.lab, concat!(env!("CARGO_MANIFEST_DIR"), "/tests/lab"));
         lab.run(&["registry", "--shop", NODES[0], NODES[1]]).exits(0);
         let acme = lab.run(&["names", "on", NODES[0], NODES[1]]).exits(0).stdout.trim().to_owned();
@@ -43,8 +41,8 @@ impl Office {
         lab.shell(&format!("cp -r {fixtures}/shop {fixtures}/office/* . && {FILES}")).exits(0);
         guide.edit("LOGIN", &lab.ssh_login("known_hosts"));
         guide.edit("ACME", &acme);
-        guide.edit("accounts:", &format!("{fencing}accounts:"));
-        Self { guide, patience: RECOVERY }
+        guide.edit("accounts:", &format!("{PDU}accounts:"));
+        Self { guide }
     }
 
     fn add_records(&self, sites: &[[&str; 2]]) {
@@ -71,18 +69,8 @@ impl Office {
     fn await_that(&self, what: &str, holds: impl Fn() -> bool) {
         let start = Instant::now();
         while !holds() {
-            assert!(start.elapsed() < self.patience, "it is not true that {what}");
+            assert!(start.elapsed() < RECOVERY, "it is not true that {what}");
             sleep(Duration::from_secs(1));
-        }
-    }
-
-    /// On a slow machine, even the second attempt of a query can be late. The next run continues there.
-    fn apply(&self, options: &str) {
-        let run = || self.guide.run(&format!("apply --timeout 18m {options}"));
-        if self.patience > RECOVERY {
-            self.await_that("apply ends", || run().code == 0);
-        } else {
-            run().exits(0);
         }
     }
 
@@ -139,7 +127,7 @@ impl Office {
         let before = others();
         self.guide.edit("  chat:\n", "  chat:\n    state: absent\n");
         self.guide.edit("          certificates: {\"*.example.org\": {file: ./own.pem}}\n", "");
-        self.apply("--allow disruptive,destructive");
+        self.guide.run("apply --allow disruptive,destructive").exits(0);
         assert_eq!(others(), before);
         self.curl(CHAT, "").exits(35);
         self.curl(SHOP, "motto.txt").exits(0);
@@ -152,8 +140,10 @@ impl Office {
     }
 }
 
-fn run_all(release: Release) {
-    let office = Office::new(Guide::on_bare_nodes(release, "office.yaml"), PDU);
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn three_applications_and_a_share_have_one_address() {
+    let office = Office::new(Release::Bookworm);
     let (guide, lab) = (&office.guide, &office.guide.lab);
     assert!(fs::read_to_string(lab.path(guide.spec)).unwrap().lines().count() <= 60);
     office.add_records(&[SHOP, CHAT]);
@@ -173,16 +163,4 @@ fn run_all(release: Release) {
     assert_eq!(office.certificates_issued(), 1);
     office.remove_chat();
     guide.run("status").exits(0);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_12_three_applications_and_a_share_have_one_address() {
-    run_all(Release::Bookworm);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_13_three_applications_and_a_share_have_one_address() {
-    run_all(Release::Trixie);
 }

@@ -11,8 +11,10 @@ const LISTING: &str = r"cd /shared && stat -c '%u %a' . && find * -printf '%p %y
     tail -c 4 d/*.raw && test $(du -sm d | cut -f 1) -lt 20";
 const SCHEDULED: &str = "/usr/local/lib/bricklayer/backup nightly job 1 backup && tee /dev/stderr </run/bricklayer-backup/nightly/result.1 | grep ^done";
 
-fn assert_gives_back(release: Release) {
-    let cluster = BackedUp::boot(release, "ssh");
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn acls_attributes_links_and_holes_come_back() {
+    let cluster = BackedUp::boot(Release::Bookworm, "ssh");
     cluster.limit_repository();
     let cluster = deploy(cluster);
     let sh = |command: &str| cluster.lab.sh("node01", &format!("set -e; cd /shared; {command}"));
@@ -48,8 +50,8 @@ fn assert_gives_back(release: Release) {
     cluster.lab.sh("node02", &format!("systemd-run --unit churn bash -c '{churn}'"));
     let loses_file = || sh(&format!("{SCHEDULED} && cat /run/bricklayer-backup/nightly/errors")).contains("error: ");
     let losses = (0..5).filter(|_| loses_file()).count();
-    // Only some backups coincide with a deletion. restic 0.18 skips most of these files without a message.
-    assert!(matches!(release, Release::Trixie) || losses > 0 || (0..60).any(|_| loses_file()), "no file has vanished");
+    // Only some backups coincide with a deletion.
+    assert!(losses > 0 || (0..60).any(|_| loses_file()), "no file has vanished");
     cluster.lab.sh("node02", "systemctl stop churn");
 
     sh(&format!("head -c 50M /dev/urandom >old; {SCHEDULED}; rm old; {SCHEDULED}; head -c 30M /dev/urandom >new"));
@@ -66,16 +68,4 @@ fn assert_gives_back(release: Release) {
     cluster.in_repository("cd */nightly; mv away snapshots; find data -type f -size +1M -delete");
     cluster.run("backup verify nightly").exits(1);
     cluster.run("status").exits(2).prints("none expires");
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn acls_attributes_links_and_holes_come_back_on_debian_12() {
-    assert_gives_back(Release::Bookworm);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn acls_attributes_links_and_holes_come_back_on_debian_13() {
-    assert_gives_back(Release::Trixie);
 }

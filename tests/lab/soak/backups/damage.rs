@@ -4,8 +4,10 @@ use crate::lab::functional::backups::BackedUp;
 use crate::lab::harness::Release;
 use crate::lab::timing::failover::VIP;
 
-fn assert_finds_damage(release: Release) {
-    let cluster = BackedUp::deploy(release, "ssh");
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn wrong_checksums_and_stale_indexes_are_found() {
+    let cluster = BackedUp::deploy(Release::Trixie, "ssh");
     let (lab, node) = (&cluster.lab, cluster.nodes().0);
     cluster.insert(1);
     cluster.run("backup verify nightly").exits(0).prints("match their indexes");
@@ -44,16 +46,4 @@ fn assert_finds_damage(release: Release) {
     // `status` reports the patched program as damaged.
     cluster.run("apply --yes").exits(0);
     cluster.run("status").exits(0);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn wrong_checksums_and_stale_indexes_are_found_on_debian_12() {
-    assert_finds_damage(Release::Bookworm);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn wrong_checksums_and_stale_indexes_are_found_on_debian_13() {
-    assert_finds_damage(Release::Trixie);
 }

@@ -4,15 +4,21 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use super::commands_by_hand;
-use crate::lab::functional::backups::{BackedUp, NODES, assert_restores_a_dropped_table, text_of};
+use crate::lab::functional::backups::{BackedUp, NODES, text_of};
 use crate::lab::harness::{Client, Release, now, report};
 use crate::lab::timing::failover::{STEADY_TIME, VIP};
+use crate::lab::timing::lockstep::with_image::WITH_IMAGE;
 
 /// The documentation promises the rows that are older than a minute and the time for one upload.
 const MAY_BE_LOST: Duration = Duration::from_secs(65);
 
-fn assert_survives_the_loss_of_all_nodes(release: Release, server: &str) {
-    let cluster = BackedUp::deploy(release, server);
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn bare_machines_get_every_archived_row_of_an_image_from_s3() {
+    let cluster = BackedUp::boot(Release::Trixie, "s3");
+    cluster.edit(WITH_IMAGE.0, WITH_IMAGE.1);
+    cluster.run("apply --yes").exits(0);
+    cluster.wait_for_backups(1);
     let lab = &cluster.lab;
     let client = Client::start(lab, VIP);
     sleep(STEADY_TIME);
@@ -45,18 +51,6 @@ fn assert_survives_the_loss_of_all_nodes(release: Release, server: &str) {
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn bare_machines_get_every_archived_row_over_ssh() {
-    assert_survives_the_loss_of_all_nodes(Release::Bookworm, "ssh");
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn bare_machines_with_debian_13_get_every_archived_row_from_s3() {
-    assert_survives_the_loss_of_all_nodes(Release::Trixie, "s3");
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn the_runbook_restores_with_pgbackrest_alone_and_a_later_restore_undoes_that() {
     let cluster = BackedUp::deploy(Release::Bookworm, "ssh");
     let lab = &cluster.lab;
@@ -80,10 +74,4 @@ fn the_runbook_restores_with_pgbackrest_alone_and_a_later_restore_undoes_that() 
     cluster.restore(&text_of(second)).exits(0);
     assert_eq!(numbers(), [1, 2]);
     cluster.run("apply --yes").exits(0);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_dropped_table_is_restored_from_s3() {
-    assert_restores_a_dropped_table("s3");
 }

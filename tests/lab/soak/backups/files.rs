@@ -44,8 +44,10 @@ fn with_a_failing_mkdir(cluster: &BackedUp, work: impl FnOnce()) {
     lab.sh("node01", &format!("cmp {wrapper} /usr/bin/install"));
 }
 
-fn assert_restores(release: Release, server: &str) {
-    let cluster = deploy(BackedUp::boot(release, server));
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn files_come_back_from_s3_beside_the_volume_in_place_and_on_new_machines() {
+    let cluster = deploy(BackedUp::boot(Release::Trixie, "s3"));
     let lab = &cluster.lab;
     lab.sh("node01", "cd /shared && mkdir -m 750 d && echo 1 >'d/a $b*' && echo 2 >.hidden && chown -R nobody d");
     let before = lab.sh("node01", LISTING);
@@ -83,18 +85,6 @@ fn assert_restores(release: Release, server: &str) {
     std::fs::write(&cluster.spec, text).unwrap();
     cluster.run("apply --yes").exits(0);
     cluster.run("backup verify nightly").exits(0);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn files_come_back_from_s3_beside_the_volume_in_place_and_on_new_machines() {
-    assert_restores(Release::Bookworm, "s3");
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn files_come_back_over_ssh_on_debian_13() {
-    assert_restores(Release::Trixie, "ssh");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Tests backups on real nodes with real SSH and S3 servers. `tests/soak/backups` runs them.
+//! Tests backups on real nodes with real SSH and S3 servers.
 
 mod append_only;
 mod changes;
@@ -12,7 +12,6 @@ mod large;
 mod repositories;
 mod series;
 mod shares;
-mod speed;
 
 use std::collections::BTreeSet;
 use std::time::SystemTime;
@@ -100,7 +99,7 @@ impl BackedUp {
 const NUMBERS: &str = "CREATE TABLE IF NOT EXISTS t (n int PRIMARY KEY); SELECT DISTINCT n FROM t";
 
 /// The commands of the runbook's chapter about a restore, without those for an interrupted one.
-fn commands_by_hand(cluster: &BackedUp) -> Vec<String> {
+pub(super) fn commands_by_hand(cluster: &BackedUp) -> Vec<String> {
     let runbook = cluster.run("runbook").exits(0).stdout.clone();
     let (_, chapter) = runbook.split_once("\n## Restore ").expect("the runbook has the chapter");
     let lines = chapter.lines().take_while(|line| !line.starts_with("Only if") && !line.starts_with("## "));

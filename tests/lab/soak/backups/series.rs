@@ -133,10 +133,12 @@ impl Series {
     }
 }
 
-fn run_series(release: Release) {
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn every_offered_time_restores_what_was_written() {
     use Event::{Backup, Blackout, CancelledRestore, Differential, Move, PowerCut, Restore};
     let empty = State { earliest: now(), latest: now(), rows: BTreeSet::new() };
-    let cluster = BackedUp::boot(release, "ssh");
+    let cluster = BackedUp::boot(Release::Trixie, "ssh");
     cluster.deploy_with_offsite(&cluster.repository);
     sleep(Duration::from_secs(1));
     let mut series = Series { cluster, random: seed(), states: vec![empty] };
@@ -160,16 +162,4 @@ fn run_series(release: Release) {
         cluster.run(&format!("backup verify {name}")).exits(0);
     }
     cluster.run("status").exits(0);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn every_offered_time_restores_what_was_written_on_debian_12() {
-    run_series(Release::Bookworm);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn every_offered_time_restores_what_was_written_on_debian_13() {
-    run_series(Release::Trixie);
 }

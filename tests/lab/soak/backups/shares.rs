@@ -67,8 +67,10 @@ fn assert_an_interruption_leaves_nothing(guide: &Guide, node: &str) {
     lab.sh(node, "systemctl start bricklayer-backup-nightly-files && ! ls -d /srv/files/.bricklayer-restore*");
 }
 
-fn run_all(release: Release) {
-    let guide = Guide::on_bare_nodes(release, "office.yaml");
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_deleted_folder_comes_back() {
+    let guide = Guide::on_bare_nodes(Release::Trixie, "office.yaml");
     let lab = &guide.lab;
     std::fs::write(lab.path("office.yaml"), SPEC.replace("LOGIN", &lab.ssh_login("known_hosts"))).unwrap();
     lab.shell("umask 077; echo private >community; echo Long-Secret-1 >password; echo Dear >letter").exits(0);
@@ -106,15 +108,3 @@ fn run_all(release: Release) {
 }
 
 const KEPT: &str = "42\n/srv/files/db:\npgsql\n\n/srv/files/office:\n";
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_12_a_deleted_folder_comes_back() {
-    run_all(Release::Bookworm);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_13_a_deleted_folder_comes_back() {
-    run_all(Release::Trixie);
-}

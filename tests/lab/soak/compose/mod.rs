@@ -1,8 +1,8 @@
 //! Runs the shop in `tests/lab/shop` from its Compose file, behind ufw.
 
+mod apparmor;
 mod docker;
 mod folders;
-pub(super) mod machines;
 mod nas;
 mod removal;
 mod undo;

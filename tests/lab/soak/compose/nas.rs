@@ -3,11 +3,19 @@
 use std::fs;
 
 use super::Shop;
-use super::machines::FOR_MACHINES;
 use crate::lab::harness::Lab;
 use crate::lab::soak::office::guide::{Guide, NODES, RECOVERY};
 
 const NAS: &str = "node03";
+const FOR_MACHINES: &str = "fenceDevices:
+  host:
+    agent: fence_virsh
+    options: {ip: 192.168.8.1, username: root}
+    secrets: {identity_file: {file: KEY}}
+    plugs: {node01: RHCSvm01-gluster, node02: RHCSvm02-gluster}
+corosync: {token: 20s}
+exceptions: {closed-port: an emulated node cannot probe all ports in time}
+";
 const SERVE: &str = r"mkdir -p /srv/nfs /srv/smb
     echo '/srv/nfs 192.168.8.0/24(rw,no_root_squash,no_subtree_check)' >/etc/exports
     printf '[nfsd]\ngrace-time = 10\nlease-time = 10\n' >/etc/nfs.conf
@@ -22,6 +30,9 @@ const COMPOSE: &str = "services:
     init: true
     entrypoint: [sh, -c, 'exec 3>/data/open; while sleep 5; do date >>/nas/log; done']
     volumes: [nfs:/nas, ./data:/data]
+    mem_limit: 96m
+    cpus: 0.5
+    security_opt: [no-new-privileges]
   smb:
     <<: *writer
     volumes: [smb:/nas, ./data:/data]
@@ -30,10 +41,18 @@ volumes:
   smb: {driver_opts: {type: cifs, o: 'username=ann,password=Long-enough-1', device: //192.168.8.13/smb}}
 ";
 
+/// Only these machines have cgroup v2, `AppArmor`, and Podman's storage where Debian puts it.
+fn assert_the_kernel_confines_the_container(lab: &Lab, node: &str) {
+    assert_eq!(lab.sh(node, "podman info -f {{.Store.GraphDriverName}}").trim(), "overlay");
+    let exec = |script: &str| lab.sh(node, &format!("podman exec bricklayer-shop_nfs sh -c '{script}'"));
+    assert_eq!(exec("cat /sys/fs/cgroup/memory.max /sys/fs/cgroup/cpu.max"), format!("{}\n50000 100000\n", 96 << 20));
+    exec("grep ^bricklayer-container- /proc/self/attr/current && { sleep 60 & kill $!; }");
+}
+
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn volumes_of_nfs_and_smb_take_writes_and_their_hang_stops_no_move() {
-    let lab = Lab::up_machines_with_apparmor(&[NODES[0], NODES[1], NAS]);
+    let lab = Lab::up_machines(&[NODES[0], NODES[1], NAS]);
     lab.sh(NAS, SERVE);
     let sections = FOR_MACHINES.replace("KEY", &lab.ssh_dir().join("fence_key").to_string_lossy());
     let shop = Shop::new(Guide { lab, spec: "office.yaml" }, &sections);
@@ -49,6 +68,7 @@ fn volumes_of_nfs_and_smb_take_writes_and_their_hang_stops_no_move() {
     await_writes();
 
     let [first, second] = guide.active_and_standby("shop");
+    assert_the_kernel_confines_the_container(lab, first);
     lab.run(&["link", NAS, "down", "management"]).exits(0);
     let is_reported = || guide.run("status -v").stdout.split_whitespace().any(|it| it == "NAS");
     Shop::await_that("status names the NAS", 2 * RECOVERY, is_reported);

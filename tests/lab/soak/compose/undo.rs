@@ -9,8 +9,10 @@ use crate::lab::soak::snapshots::suggested;
 
 const CREATE: &str = "CREATE TABLE IF NOT EXISTS orders (n bigint PRIMARY KEY)";
 
-fn run_all(release: Release) {
-    let shop = Shop::new(Guide::on_bare_nodes(release, "office.yaml"), PDU);
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn one_command_returns_each_order_from_before_an_update() {
+    let shop = Shop::new(Guide::on_bare_nodes(Release::Trixie, "office.yaml"), PDU);
     let (guide, lab) = (&shop.guide, &shop.guide.lab);
     guide.run("apply").exits(0);
     shop.await_orders();
@@ -32,16 +34,4 @@ fn run_all(release: Release) {
     assert_eq!(fs::read_to_string(&file).unwrap(), working);
     guide.run("apply").exits(0).prints("no changes");
     guide.run("snapshot list shop").exits(0).prints("before an update").prints("before a rollback");
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_12_one_command_returns_each_order_from_before_an_update() {
-    run_all(Release::Bookworm);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_13_one_command_returns_each_order_from_before_an_update() {
-    run_all(Release::Trixie);
 }

@@ -4,3 +4,4 @@ mod edge_cases;
 mod lost_node;
 mod ping_timeout;
 mod slow_fencing;
+mod two_faults;

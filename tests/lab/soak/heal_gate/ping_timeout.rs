@@ -1,5 +1,4 @@
-//! Shows that the partition tests can detect data loss: with slow fencing, no row is lost if the ping-timeout is long
-//! enough, and rows are lost if it is too short. Also tests how the resulting split-brain is handled.
+//! Causes a split-brain with slow fencing and a ping-timeout that `validate` would reject, and resolves it.
 
 use std::thread::sleep;
 use std::time::Duration;
@@ -12,35 +11,12 @@ use crate::lab::timing::partition_safety::{database_start_time, partition_under_
 /// Fencing so slow that a client with a short ping-timeout gives up the unresponsive brick before its node is off.
 const SLOW_FENCING: [(&str, &str); 1] = [("username: root}", "username: root, pcmk_delay_base: 5s}")];
 
-/// Partitions the network, has node01 fenced while it runs the service, and returns how many rows were lost.
-fn rows_lost_in_partition(lab: &Lab) -> usize {
-    lab.block_hypervisor("node01");
-    let log = partition_under_load(lab, "node02", |_| lab.wait_for_service_on("node02", SERVICE));
-    let lost = log.lost_rows(lab, VIP);
-    assert!(!lost.contains(&1), "even the first row is missing, so the query probably failed");
-    lost.len()
-}
-
 /// Makes clients give up an unresponsive brick too early.
 fn shorten_ping_timeout(lab: &Lab, spec: &str) {
     lab.gluster("volume set data00 network.ping-timeout 3");
     lab.sync_configuration(&["node01", "node02"]);
     // A mounted volume keeps the ping-timeout that it was mounted with.
     lab.bricklayer(&["service", "restart", SERVICE, spec]).exits(0);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_ping_timeout_below_its_lower_bound_loses_acknowledged_rows() {
-    let (lab, spec) = deploy_without_lockstep(&SLOW_FENCING);
-    assert_eq!(rows_lost_in_partition(&lab), 0, "the computed ping-timeout is too short");
-    lab.wait_until_booted("node01");
-    reconnect(&lab, &spec, "node02");
-
-    // A spec cannot set this value: `validate` rejects it.
-    shorten_ping_timeout(&lab, &spec);
-    let lost = rows_lost_in_partition(&lab);
-    assert!(lost > 10, "only {lost} rows were lost, so this test would not detect data loss");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Tests images on real nodes. `tests/soak/images` also runs tests of other features with an image.
+//! Tests images on real nodes.
 
 mod faults;
 mod large;

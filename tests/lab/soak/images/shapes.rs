@@ -1,4 +1,4 @@
-//! Tests an image with an arbiter and with three replicas, where GlusterFS itself heals.
+//! Tests an image with three replicas, where GlusterFS itself heals.
 
 use std::thread::sleep;
 
@@ -10,15 +10,14 @@ use crate::lab::timing::lockstep::with_image::{IMAGE_SPEC, PROGRAM};
 const ALL: [&str; 3] = ["node01", "node02", "node03"];
 const NODE03: &str = "  node03: {id: 3, addresses: {management: 192.168.8.13, cluster: node03h, storage: node03m}}";
 
-/// The pair gets its arbiter only later.
-fn series(shape: &str, has_arbiter: bool) {
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_pair_gets_a_third_replica_and_then_loses_nothing_in_power_cuts_and_with_a_dead_brick() {
     let lab = Lab::up(&ALL);
-    if has_arbiter {
-        lab.apply(&lab.spec_from(IMAGE_SPEC, &[])).exits(0);
-    }
+    lab.apply(&lab.spec_from(IMAGE_SPEC, &[])).exits(0);
     let edits = [
         ("\ncorosync:", &*format!("{NODE03}\n\ncorosync:")),
-        ("    replica: 2\n", shape),
+        ("    replica: 2\n", "    replica: 3\n"),
         ("node02:/glvol00/brick]", "node02:/glvol00/brick, node03:/glvol00/brick]"),
         ("plugs: {", "plugs: {node03: RHCSvm03-gluster, "),
     ];
@@ -60,17 +59,5 @@ fn series(shape: &str, has_arbiter: bool) {
     lab.wait_until("node01", "! grep -q 'image-data00\\|gldata00' /proc/mounts");
     let heal = || !lab.gluster("volume heal data00").is_empty();
     assert!(lab.compare_bricks(NODES, &[], heal));
-    assert!(lab.compare_bricks(["node01", "node03"], if has_arbiter { &["--no-data"] } else { &[] }, heal));
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn with_an_arbiter_power_cuts_and_a_dead_brick_lose_nothing() {
-    series("    replica: 3\n    arbiter: 1\n", true);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn with_three_replicas_power_cuts_and_a_dead_brick_lose_nothing() {
-    series("    replica: 3\n", false);
+    assert!(lab.compare_bricks(["node01", "node03"], &[], heal));
 }

@@ -32,8 +32,10 @@ fn change_image_and_variables(guide: &Guide) {
     assert_eq!((&first, first.lines().count()), (&second, 2));
 }
 
-fn run_all(release: Release) {
-    let guide = Guide::on_bare_nodes(release, "app.yaml");
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_container_keeps_its_data_and_fails_over_without_a_registry() {
+    let guide = Guide::on_bare_nodes(Release::Trixie, "app.yaml");
     let lab = &guide.lab;
     lab.run_for_all("registry").exits(0);
     fs::create_dir_all(lab.path("site/cgi-bin")).unwrap();
@@ -51,16 +53,4 @@ fn run_all(release: Release) {
     assert_none_lost(&written, &get(&guide, "192.168.7.83/log").stdout);
     lab.sh(guide.active_and_standby("app")[1], "podman rmi --all --force");
     guide.run("status").exits(2).prints("lacks the image docker.io/library/busybox:1.39");
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_12_a_container_keeps_its_data_and_fails_over_without_a_registry() {
-    run_all(Release::Bookworm);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_13_a_container_keeps_its_data_and_fails_over_without_a_registry() {
-    run_all(Release::Trixie);
 }

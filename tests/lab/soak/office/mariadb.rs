@@ -151,8 +151,10 @@ fn restore_on_new_nodes(guide: &Guide) {
     guide.run("status").exits(0);
 }
 
-fn run_all(release: Release) {
-    let guide = Guide::on_bare_nodes(release, "maria.yaml");
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn commits_survive_failures_and_restores() {
+    let guide = Guide::on_bare_nodes(Release::Trixie, "maria.yaml");
     fs::write(guide.lab.path("old.sql"), DUMP).unwrap();
     guide.follow(include_str!("../../../../docs/mariadb.md"));
     check_tls(&guide);
@@ -166,18 +168,6 @@ fn run_all(release: Release) {
     guide.run("drill db --only move,kill-process --yes").exits(0);
     guide.run("bench db --size 15MiB --time 2s --runs 1 --yes").exits(0).prints("mariadb, 8 clients");
     restore_on_new_nodes(&guide);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_12_commits_survive_failures_and_restores() {
-    run_all(Release::Bookworm);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_13_commits_survive_failures_and_restores() {
-    run_all(Release::Trixie);
 }
 
 /// `InnoDB` fills the last block of its log while it writes that block, so a single client would miss its races.

@@ -36,8 +36,10 @@ fn change_clients_without_a_restart(guide: &Guide) {
     lab.try_sh(CLIENT, "mount -t nfs4 192.168.7.82:/projects /mnt/projects").exits(32);
 }
 
-fn run_all(release: Release) {
-    let guide = Guide::on_bare_nodes(release, "exports.yaml");
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn exports_keep_open_files_and_locks() {
+    let guide = Guide::on_bare_nodes(Release::Bookworm, "exports.yaml");
     let lab = &guide.lab;
     lab.run(&["up", "--machine", CLIENT]).exits(0);
     lab.sh(CLIENT, "install -d -m 777 /srv/old/open && echo plan >/srv/old/plan && chown 1234:99 /srv/old/plan");
@@ -58,16 +60,4 @@ fn run_all(release: Release) {
         assert_none_lost(&written, &lab.sh(active, &format!("cat /srv/exports/projects/{files}")));
     }
     change_clients_without_a_restart(&guide);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_12_exports_keep_open_files_and_locks() {
-    run_all(Release::Bookworm);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_13_exports_keep_open_files_and_locks() {
-    run_all(Release::Trixie);
 }

@@ -33,8 +33,10 @@ fn change_without_a_restart(guide: &Guide) {
     guide.lab.shell("PASSWD_FILE=former smbclient -U bob //192.168.7.81/office -c ls").prints("LOGON_FAILURE");
 }
 
-fn run_all(release: Release) {
-    let guide = Guide::on_bare_nodes(release, "files.yaml");
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn shares_keep_their_files_users_and_acls() {
+    let guide = Guide::on_bare_nodes(Release::Bookworm, "files.yaml");
     guide.lab.shell("mkdir -p old/2026; echo Dear >old/letter.txt; echo notes >old/2026/notes.txt").exits(0);
     guide.follow(include_str!("../../../../docs/samba.md"));
     guide.add_bob();
@@ -54,16 +56,4 @@ fn run_all(release: Release) {
     assert_none_lost(&written, &guide.lab.shell("cat ./*.txt").stdout);
     assert_eq!(acl(&guide, "--numeric"), with_sids);
     assert_access(&guide);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_12_shares_keep_their_files_users_and_acls() {
-    run_all(Release::Bookworm);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_13_shares_keep_their_files_users_and_acls() {
-    run_all(Release::Trixie);
 }

@@ -95,8 +95,10 @@ fn remove_user(guide: &Guide) {
     guide.lab.wait_until(active, &format!("! {is_connected}"));
 }
 
-fn run_all(release: Release) {
-    let guide = Guide::on_bare_nodes(release, "files.yaml");
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn bins_homes_guests_and_own_passwords_survive_a_pulled_plug() {
+    let guide = Guide::on_bare_nodes(Release::Trixie, "files.yaml");
     let lab = &guide.lab;
     lab.run(&["ipv6", "--dual", "node01", "node02"]).exits(0);
     guide.run("init --template samba").exits(0);
@@ -131,16 +133,4 @@ fn run_all(release: Release) {
     assert_shares(&guide);
     remove_user(&guide);
     guide.run("status").exits(0);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_12_bins_homes_guests_and_own_passwords_survive_a_pulled_plug() {
-    run_all(Release::Bookworm);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_13_bins_homes_guests_and_own_passwords_survive_a_pulled_plug() {
-    run_all(Release::Trixie);
 }

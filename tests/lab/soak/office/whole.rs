@@ -77,8 +77,10 @@ fn get_a_folder_back(guide: &Guide) {
     smb(guide, r#"get "Müller GmbH/offer" -"#).exits(0).prints("42 EUR");
 }
 
-fn run_all(release: Release) {
-    let guide = Guide::on_bare_nodes(release, "office.yaml");
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn an_office_of_sixty_lines_loses_nothing() {
+    let guide = Guide::on_bare_nodes(Release::Trixie, "office.yaml");
     let inbox = Inbox::open(&guide.lab);
     write_spec(&guide, &inbox);
     guide.run("apply").exits(0);
@@ -86,16 +88,4 @@ fn run_all(release: Release) {
     write_through_failures(&guide);
     assert!(inbox.of("starttls").iter().any(|mail| mail.contains("was fenced")));
     get_a_folder_back(&guide);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_12_an_office_of_sixty_lines_loses_nothing() {
-    run_all(Release::Bookworm);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_13_an_office_of_sixty_lines_loses_nothing() {
-    run_all(Release::Trixie);
 }

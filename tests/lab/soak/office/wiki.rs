@@ -51,8 +51,10 @@ fn restore_on_new_nodes(guide: &Guide) {
     guide.run("apply").exits(0);
 }
 
-fn run_all(release: Release) {
-    let guide = Guide::on_bare_nodes(release, "wiki.yaml");
+#[test]
+#[ignore = "boots real nodes, see CONTRIBUTING.md"]
+fn a_saved_page_survives_power_cuts_and_the_loss_of_all_nodes() {
+    let guide = Guide::on_bare_nodes(Release::Bookworm, "wiki.yaml");
     let (init, rest) = include_str!("../../../../docs/programs.md").split_once("Adapt the lines").unwrap();
     guide.follow(init);
     guide.edit("{directory: /mnt/nas}", guide.lab.run(&["repository", "ssh"]).exits(0).stdout.trim());
@@ -63,16 +65,4 @@ fn run_all(release: Release) {
     assert_none_lost(&written, &page(&guide));
     restore_on_new_nodes(&guide);
     assert_none_lost(&written, &page(&guide));
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_12_a_saved_page_survives_power_cuts_and_the_loss_of_all_nodes() {
-    run_all(Release::Bookworm);
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn on_debian_13_a_saved_page_survives_power_cuts_and_the_loss_of_all_nodes() {
-    run_all(Release::Trixie);
 }

@@ -4,6 +4,7 @@ use super::clients::{READ, issue, on_admin_host};
 use crate::lab::functional::backups::{BackedUp, NODES};
 use crate::lab::harness::Lab;
 use crate::lab::timing::failover::VIP;
+use crate::lab::timing::lockstep::with_image::WITH_IMAGE;
 
 const MAKE_AUTHORITY: &str = "umask 077
 above=
@@ -20,7 +21,8 @@ fn a_chain_of_four_needs_no_restart_and_survives_a_failover() {
     lab.shell(MAKE_AUTHORITY).exits(0);
     let apply = |tls: &str| {
         let clients = ("    replica: 2", "    clients: [app01]\n    replica: 2");
-        let spec = lab.spec_from("lockstep.yaml", &[("\nnodes:", &format!("\ntls: {tls}\nnodes:")), clients]);
+        let spec =
+            lab.spec_from("lockstep.yaml", &[("\nnodes:", &format!("\ntls: {tls}\nnodes:")), clients, WITH_IMAGE]);
         lab.bricklayer(&["apply", "--yes", "--allow", "disruptive", &spec]).exits(0);
         (spec, NODES.map(|node| lab.sh(node, "pgrep -x 'glusterd|glusterfsd'")))
     };

@@ -5,4 +5,3 @@ mod chain;
 mod clients;
 mod defaults;
 mod faults;
-mod speed;

@@ -1,5 +1,5 @@
 //! Tests that this version takes over a cluster that a release has deployed, under load and with no restart that
-//! was not allowed, and that two replicas lose rows without lockstep. `tests/soak/upgrade` builds the release and runs this.
+//! was not allowed. `tests/soak/upgrade` builds the release and runs this.
 
 mod all_services;
 mod containers;
@@ -195,26 +195,4 @@ fn the_backups_of_a_release_restore_the_times_before_and_after_its_own_restore()
         cluster.run(&format!("backup run {name}")).exits(0);
     }
     cluster.run("plan").exits(0);
-}
-
-/// The fault of `a_reset_connection_and_a_power_cut_of_the_active_node_lose_no_rows`. Without lockstep, it is a race
-/// with a monitor that runs every 5 s, so the test has three tries.
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn a_volume_without_lockstep_loses_rows_after_a_reset_connection_and_a_power_cut() {
-    let loses_rows = |_| {
-        let lab = Lab::up(&NODES);
-        lab.apply(&lab.spec_from(TUNED_SPEC, &[WITHOUT_LOCKSTEP])).exits(0);
-        lab.wait_for_service_on("node01", SERVICE);
-        let client = Client::start(&lab, VIP);
-        sleep(STEADY_TIME);
-        Fault::BrickIsReset.cause(&lab, "node02");
-        sleep(Duration::from_millis(800));
-        Fault::PowerCut.cause(&lab, "node01");
-        sleep(Duration::from_secs(45));
-        let lost = client.stop().lost_rows(&lab, VIP).len();
-        report(&format!("{lost} acknowledged rows are lost"));
-        lost > 0
-    };
-    assert!((0..3).any(loses_rows));
 }

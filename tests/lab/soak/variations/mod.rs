@@ -11,7 +11,7 @@ mod killed_watch;
 mod lost_files;
 pub mod membership;
 mod node_off;
+mod quorum_device;
 mod signals;
-mod two_faults;
 mod unreachable;
 mod volume_types;

@@ -3,7 +3,6 @@
 pub mod bad_sectors;
 pub mod checkpoints;
 pub mod cluster;
-pub mod double_faults;
 pub mod faults;
 pub mod sessions;
 mod synced_names;

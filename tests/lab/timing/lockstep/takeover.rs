@@ -43,8 +43,8 @@ fn move_to_lockstep(release: Release, faults: fn(&Cluster, &str, &str)) -> Clust
 }
 
 /// Continues with a failover, leaves lockstep, and enters it again.
-pub fn move_to_lockstep_and_back(release: Release) {
-    let cluster = move_to_lockstep(release, |cluster, active, standby| {
+pub fn move_to_lockstep_and_back() {
+    let cluster = move_to_lockstep(Release::Bookworm, |cluster, active, standby| {
         survive(cluster, Fault::BrickDies, (standby, active));
         survive(cluster, Fault::LinkDown("storage"), (standby, active));
         survive(cluster, Fault::BrickDies, (active, standby));

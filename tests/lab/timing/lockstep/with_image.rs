@@ -9,6 +9,8 @@ use crate::lab::harness::Lab;
 use crate::lab::timing::failover::NODES;
 
 pub const IMAGE_SPEC: &str = "image.yaml";
+/// The edit that gives the mount of another shipped spec an image.
+pub const WITH_IMAGE: (&str, &str) = ("    path: /gldata00\n", "    path: /gldata00\n    image: {size: 1GiB}\n");
 pub const PROGRAM: &str = "/usr/local/lib/bricklayer/image";
 
 pub fn deploy_with_image(edits: &[(&str, &str)]) -> Cluster {

@@ -1,4 +1,4 @@
-//! Prints the speed of PostgreSQL on a plain volume. Speeds are only reported, because they depend on the machine.
+//! Tests that PostgreSQL refills its cache after a failover. Speeds are only reported, because they depend on the machine.
 
 use std::time::Duration;
 
@@ -8,13 +8,6 @@ use crate::lab::timing::failover::{SERVICE, VIP, deploy};
 #[track_caller]
 fn pgbench(lab: &Lab, node: &str, options: &str) -> String {
     lab.sh(node, &format!("pgbench -h {VIP} -U postgres {options} postgres 2>&1"))
-}
-
-#[test]
-#[ignore = "boots real nodes, see CONTRIBUTING.md"]
-fn compared_with_a_local_disk() {
-    let (lab, spec) = deploy(&[]);
-    lab.bricklayer(&["bench", SERVICE, &spec, "--yes", "--size=150MB", "--time=6s"]).exits(0);
 }
 
 #[test]

@@ -3,9 +3,9 @@
 use std::thread::sleep;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
-use super::commands_by_hand;
 use crate::lab::functional::backups::BackedUp;
 use crate::lab::harness::{Release, report};
+use crate::lab::soak::backups::commands_by_hand;
 use crate::lab::timing::failover::VIP;
 
 fn seconds(work: impl FnOnce()) -> f64 {
