@@ -6,6 +6,7 @@
 //! - `<!-- run: COMMAND -->` runs a command that the page does not show.
 //! - `<!-- not run: REASON -->` before a block skips it.
 //! - `<!-- file: NAME -->` before a block stores it in a file. A spec in it gets simulated nodes.
+//! - `<!-- append: NAME -->` before a block adds it to that file.
 //! - `<!-- picture: COMMAND -->` before an image draws what the command prints.
 
 use std::fmt::Write as _;
@@ -69,7 +70,9 @@ fn blocks(page: &Path, text: &str) -> Vec<Block> {
             let file = page.with_file_name(image.split(')').next().unwrap());
             blocks.push(Block { lines: at..at, command: command.to_owned(), kind: Kind::Picture(file) });
         } else if let Some(name) = comment(line, "file") {
-            file = Some(name);
+            file = Some(format!("> {name}"));
+        } else if let Some(name) = comment(line, "append") {
+            file = Some(format!(">> {name}"));
         } else if comment(line, "not run").is_some() {
             is_skipped = true;
         } else if let Some(language) = line.strip_prefix("```") {
@@ -77,9 +80,9 @@ fn blocks(page: &Path, text: &str) -> Vec<Block> {
             let text = lines[at..end].join("\n");
             match (language, file.take()) {
                 _ if std::mem::take(&mut is_skipped) => {}
-                (_, Some(name)) => {
+                (_, Some(redirection)) => {
                     let simulated = "s/^transport: .*/transport: simulated/";
-                    blocks.push(silent(end, format!("sed '{simulated}' > {name} <<'END'\n{text}\nEND")));
+                    blocks.push(silent(end, format!("sed '{simulated}' {redirection} <<'END'\n{text}\nEND")));
                 }
                 // Each command of a block has its own exit code, unless it depends on the lines around it.
                 ("sh", _) if text.lines().all(|line| line.starts_with("bricklayer ") && !line.ends_with('\\')) => {

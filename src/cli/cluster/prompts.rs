@@ -39,8 +39,8 @@ pub fn confirm_lost(
     confirmed: &[String],
 ) -> Result<bool, CliError> {
     let question = format!(
-        "{node} will be set up as a new machine, and its bricks will be filled from the other replicas. Data that only \
-         the old disks have is lost. Are the old disks lost?"
+        "{node} will be set up as a new machine, and its bricks will be filled from the other replicas. A blank device \
+         that the spec names for them is formatted. Data that only the old disks have is lost. Are the old disks lost?"
     );
     confirm_node(options, ui, node, confirmed, &question, &format!("add `--lost {node}` if its old disks are lost"))
 }

@@ -8,7 +8,7 @@ mod brick_devices;
 mod bricklayer_package;
 mod concurrent_applies;
 mod first_apply;
-mod first_cluster;
+pub mod first_cluster;
 pub mod interrupted;
 mod lab_commands;
 pub mod migration;

@@ -1,5 +1,7 @@
 //! Reads the spec and the commands of `docs/first-cluster.md`, so that tests use what the page shows.
 
+use std::ops::RangeInclusive;
+
 use super::{FinishedCommand, Lab};
 
 const PAGE: &str = include_str!("../../../docs/first-cluster.md");
@@ -10,9 +12,32 @@ const SPEC_EDITS: [(&str, &str); 2] = [("/data1", "/glvol00"), ("lanplus: \"1\""
 const SECRETS: [(&str, &str); 2] =
     [("the password of the controllers", "secret"), ("the SNMP community of the power switch", "private")];
 
-/// The language and the text of each code block.
-fn blocks() -> impl Iterator<Item = (&'static str, &'static str)> {
-    PAGE.split("```").skip(1).step_by(2).filter_map(|block| block.split_once('\n'))
+/// Each code block of `text`: the line before it, its language, and its contents.
+fn blocks(text: &str) -> impl Iterator<Item = (&str, &str, &str)> {
+    let parts = text.split("```");
+    parts.clone().zip(parts.skip(1)).step_by(2).filter_map(|(before, block)| {
+        let (language, contents) = block.split_once('\n')?;
+        Some((before.lines().last()?, language, contents))
+    })
+}
+
+/// The commands of a code block, each with the lines that the page shows for it.
+fn commands_of((before, language, text): (&str, &str, &str)) -> Vec<(String, String)> {
+    let silent = |command: &str| (command.to_owned(), String::new());
+    let save = |redirection| vec![silent(&format!("cat {redirection} <<'END'\n{text}END"))];
+    match (language, &before.split(' ').collect::<Vec<_>>()[..]) {
+        // `prepare_guide` returns the spec with the reader's additions.
+        ("yaml", [_, "file:", "db.yaml", _]) => Vec::new(),
+        ("sh", _) if text.starts_with("bricklayer init ") => Vec::new(),
+        ("yaml", [_, "file:", name, _]) => save(format!(">{name}")),
+        ("yaml", [_, "append:", name, _]) => save(format!(">>{name}")),
+        ("console", _) => {
+            let commands = text.split("$ ").filter_map(|it| it.split_once('\n'));
+            commands.map(|(command, shown)| (command.to_owned(), shown.to_owned())).collect()
+        }
+        ("sh", _) if text.starts_with("bricklayer ") => text.lines().map(silent).collect(),
+        _ => vec![silent(text.trim_end())],
+    }
 }
 
 impl Lab {
@@ -22,7 +47,7 @@ impl Lab {
         let nodes = self.nodes.iter().map(String::as_str);
         self.run(&std::iter::once("ipmi").chain(nodes).collect::<Vec<_>>()).exits(0);
         self.run(&["pdu"]).exits(0);
-        let (_, spec) = blocks().find(|(language, _)| *language == "yaml").expect("the page has a spec");
+        let (.., spec) = blocks(PAGE).find(|(_, language, _)| *language == "yaml").expect("the page has a spec");
         let mut spec = spec.replace("{user: root}", &self.ssh_login("known_hosts"));
         for (from, to) in SPEC_EDITS {
             let is_marked = spec.lines().filter(|line| line.contains(from)).all(|line| line.contains(" # "));
@@ -41,18 +66,12 @@ impl Lab {
         ))
     }
 
-    /// The commands in the guide's code blocks, with the lab's secrets. Each `bricklayer` command is an item of its own.
-    pub fn guide_commands() -> Vec<String> {
-        let commands = blocks().flat_map(|(language, text)| match language {
-            "console" => text.lines().filter_map(|line| line.strip_prefix("$ ")).collect(),
-            // `prepare_guide` returns the spec with the reader's additions.
-            "sh" if text.starts_with("bricklayer init ") => Vec::new(),
-            "sh" if text.starts_with("bricklayer ") => text.lines().collect(),
-            "sh" => vec![text.trim_end()],
-            _ => Vec::new(),
-        });
-        let adapt = |command: &str| SECRETS.iter().fold(command.to_owned(), |text, (from, to)| text.replace(from, to));
-        commands.map(adapt).collect()
+    /// The commands in these steps of the guide, with the lab's secrets, and what the page shows for each.
+    pub fn guide_commands(steps: RangeInclusive<usize>) -> Vec<(String, String)> {
+        let sections: Vec<&str> = PAGE.split("\n## ").collect();
+        let commands = sections[steps].iter().flat_map(|section| blocks(section)).flat_map(commands_of);
+        let adapt = |command: String| SECRETS.iter().fold(command, |text, (from, to)| text.replace(from, to));
+        commands.map(|(command, shown)| (adapt(command), shown)).collect()
     }
 
     /// Runs a shell command on the admin host, in the folder of the spec. It answers bricklayer's questions with yes.

@@ -5,9 +5,9 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use crate::lab::functional::recovery::COUNT;
-use crate::lab::harness::{Client, Lab, Release};
+use crate::lab::harness::{Client, Lab};
 use crate::lab::timing::failover::{
-    NODES, SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered, cut_power_under_load, deploy, deploy_on,
+    SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered, cut_power_under_load, deploy, deploy_on,
     kill_standby_brick_and_cut_active_node,
 };
 use crate::lab::timing::partition_safety::{database_start_time, end_hang_of_fencing, partition_under_load, reconnect};

@@ -7,7 +7,6 @@ use crate::lab::harness::{Lab, Release};
 use crate::lab::timing::failover::{NODES, SERVICE, STEADY_TIME};
 use crate::lab::timing::lockstep::cluster::Cluster;
 use crate::lab::timing::lockstep::faults::Fault;
-use crate::lab::timing::lockstep::sessions::survive;
 use crate::lab::timing::lockstep::takeover;
 
 #[test]

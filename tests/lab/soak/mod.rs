@@ -18,6 +18,7 @@ mod drain;
 mod drill;
 mod failover;
 mod file_history;
+mod first_guide;
 mod heal_gate;
 mod ill_nodes;
 mod images;

@@ -15,7 +15,7 @@ impl Cluster {
     fn new(lab: Lab) -> Self {
         // The nodes would repair the damage that `status` is to report.
         let spec = lab.prepare_guide().replace("controls: true\n", "");
-        let secrets = Lab::guide_commands().into_iter().find(|command| command.starts_with("umask")).unwrap();
+        let (secrets, _) = Lab::guide_commands(2..=2).into_iter().find(|(it, _)| it.starts_with("umask")).unwrap();
         lab.shell(&secrets).exits(0);
         Self { lab, spec }
     }

@@ -3,9 +3,9 @@
 use std::fs;
 use std::thread::scope;
 
-use super::{ADDRESS, CHAT, Office, PDU, SCANS, SHOP};
+use super::{ADDRESS, CHAT, Office, SCANS, SHOP};
 use crate::lab::harness::Release;
-use crate::lab::soak::office::guide::{Guide, NODES};
+use crate::lab::soak::office::guide::NODES;
 
 /// A program that listens on all addresses has all three names.
 const SERVICES: &str = r#"  files:

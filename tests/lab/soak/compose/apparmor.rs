@@ -1,12 +1,7 @@
 //! Tests the profile for a container with `no-new-privileges`. Only a virtual machine has `AppArmor`.
 
-use std::fs;
-use std::thread::sleep;
-use std::time::Duration;
-
-use super::Shop;
-use crate::lab::harness::{Lab, report};
-use crate::lab::soak::office::guide::{Guide, NODES, RECOVERY};
+use crate::lab::harness::Lab;
+use crate::lab::soak::office::guide::NODES;
 
 const PACK: &str =
     r#"cd "$0/node" && tar -cz bricklayer_node/commands.py bricklayer_node/containers/apparmor.py | base64 -w0"#;

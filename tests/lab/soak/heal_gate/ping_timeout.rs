@@ -4,9 +4,9 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use crate::lab::harness::Lab;
-use crate::lab::timing::failover::{SERVICE, VIP, apply_and_assert_recovered};
+use crate::lab::timing::failover::{SERVICE, apply_and_assert_recovered};
 use crate::lab::timing::heal_gate::deploy_without_lockstep;
-use crate::lab::timing::partition_safety::{database_start_time, partition_under_load, reconnect};
+use crate::lab::timing::partition_safety::{database_start_time, partition_under_load};
 
 /// Fencing so slow that a client with a short ping-timeout gives up the unresponsive brick before its node is off.
 const SLOW_FENCING: [(&str, &str); 1] = [("username: root}", "username: root, pcmk_delay_base: 5s}")];

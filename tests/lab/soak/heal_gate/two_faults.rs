@@ -1,14 +1,11 @@
 //! Tests a dead brick, and then a power cut of the other node.
 
 use std::thread::sleep;
-use std::time::Duration;
 
 use crate::lab::timing::failover::{
-    NODES, STEADY_TIME, VIP, apply_and_assert_recovered, kill_standby_brick_and_cut_active_node,
+    STEADY_TIME, VIP, apply_and_assert_recovered, kill_standby_brick_and_cut_active_node,
 };
 use crate::lab::timing::heal_gate::{JOIN_AT_BOOT, deploy_without_lockstep};
-use crate::lab::timing::lockstep::cluster::Cluster;
-use crate::lab::timing::lockstep::faults::Fault;
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]

@@ -6,15 +6,14 @@ mod containers;
 
 use std::path::PathBuf;
 use std::thread::sleep;
-use std::time::Duration;
 
 use bricklayer::lockstep_program::LAUNCHER;
 use bricklayer::model::{AGENT_VERSION, EMBEDDED_AGENT};
 
 use crate::lab::functional::backups::{BackedUp, SCHEDULED_WITHIN, text_of};
-use crate::lab::harness::{Client, FinishedCommand, Lab, Release, TUNED_SPEC, now, report};
+use crate::lab::harness::{Client, FinishedCommand, Lab, Release, TUNED_SPEC, now};
 use crate::lab::timing::failover::{MAX_OUTAGE, NODES, SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered};
-use crate::lab::timing::lockstep::cluster::{Cluster, WITHOUT_LOCKSTEP};
+use crate::lab::timing::lockstep::cluster::Cluster;
 use crate::lab::timing::lockstep::faults::Fault;
 use crate::lab::timing::lockstep::sessions::survive;
 use crate::lab::timing::lockstep::with_image::IMAGE_SPEC;

@@ -1,6 +1,5 @@
 //! Tests a quorum device with TLS. The gate tests one without.
 
-use crate::lab::functional::add_bricks::{FILL, SUMS};
 use crate::lab::functional::quorum_device::{assert_three_votes, spec_with_device, start_times};
 use crate::lab::harness::{Lab, report};
 use crate::lab::soak::variations::membership::NODES;
