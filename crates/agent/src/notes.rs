@@ -29,6 +29,8 @@ pub enum Note {
     Checkpoint,
     /// A start of the service may have failed because of the storage, so Pacemaker may try it again.
     Disturbed,
+    /// Programs may have read a failed write that the current replica lacks.
+    Diverged,
     /// A resync has left the disk in doubt.
     Doubt,
     /// Why the last checkpoint has ended.
@@ -60,6 +62,8 @@ pub enum Note {
     Reason,
     /// The brick had no space for a write.
     Refused,
+    /// [`Self::Diverged`], once the service has room for a restart.
+    Remount,
     /// `PID.ATTEMPT` of a resource agent that wants to mount.
     Request,
     /// When the daemon has stopped Corosync, in seconds since the boot.
@@ -96,7 +100,7 @@ words!(Note: AcceptGaps "accept-gaps", Accepted "accepted", Answer "answer", Beh
     Disturbed "disturbed", Doubt "doubt", Dropped "dropped", Granted "granted", Guests "guests", Heartbeat "heartbeat",
     Locks "locks", LogPositions "log-positions", Loss "loss", Monitored "monitored", MountPoint "mount-point",
     Names "names", Pid "pid", Problem "problem", Progress "progress", Reason "reason", Refused "refused",
-    Request "request", Silenced "silenced", Slow "slow",
+    Diverged "diverged", Remount "remount", Request "request", Silenced "silenced", Slow "slow",
     Starting "starting", State "state", Stopped "stopped", Stuck "stuck", Suspect "suspect",
     Together "together", Trial "trial", Undecided "undecided", Uninspected "uninspected", Unmounted "unmounted", Unrepaired "unrepaired",
     Untouched "untouched", Watcher "watcher");

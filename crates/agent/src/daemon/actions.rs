@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use lockstep::{
-    Action, Compares, Current, Decision, Facts, Holder, Mode, OrDash, Phase, Record, ReplicaId, Report, Step,
+    Action, Brick, Compares, Current, Decision, Facts, Holder, Mode, OrDash, Phase, Record, ReplicaId, Report, Step,
 };
 
 use super::host::{Effect, Host};
@@ -155,6 +155,18 @@ impl<H: Host> Node<H> {
         let stale = self.sides(current)[1].to_vec();
         self.host.apply(Effect::CloseConnections(&stale))?;
         self.host.apply(Effect::Unpause).map(|()| self.state.mode = Mode::Alone)
+    }
+
+    /// A write that only one of two full bricks accepts has failed, but programs can read it. If the client goes on with the
+    /// other brick, a file can shrink, and PostgreSQL then misses rows. So the service restarts as soon as it has room.
+    pub fn note_failed_writes(&self, facts: &Facts, action: Option<Action>) -> Result<()> {
+        let leaves_a_brick =
+            (action, facts.client, facts.mode) == (Some(Action::GoAlone), Phase::Mounted, Mode::Together);
+        match if facts.current == Current::Peer { facts.peer_brick } else { facts.brick } {
+            Brick::Full if leaves_a_brick => self.notes.set(Note::Diverged),
+            Brick::Up if self.notes.has(Note::Diverged) => self.notes.set(Note::Remount),
+            _ => Ok(()),
+        }
     }
 
     fn reset(&mut self, current: Current) -> Result<()> {

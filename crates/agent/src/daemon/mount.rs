@@ -50,6 +50,10 @@ pub fn resource_agent(action: &str) -> Result<()> {
         }
         "start" => mount.start(),
         "stop" => mount.stop(),
+        "monitor" if mount.is_mounted() && mount.notes().has(Note::Remount) => fail_because(format_args!(
+            "a write may have failed on only one of the full bricks of volume {}",
+            mount.volume
+        )),
         "monitor" => mount.monitor(),
         _ => reported(mount.filesystem(action).call()?),
     }
@@ -112,7 +116,7 @@ impl VolumeMount {
             reported(self.filesystem("stop").call()?)?;
         }
         files::make_folder(self.notes().0)?;
-        self.notes().remove(&[Note::Unmounted])?;
+        self.notes().remove(&[Note::Unmounted, Note::Diverged, Note::Remount])?;
         // A mount fails or hangs if a brick or glusterd has failed since the permission. The daemon then decides again.
         let mut status = ERROR;
         for attempt in 1..=ATTEMPTS {

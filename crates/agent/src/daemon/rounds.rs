@@ -239,6 +239,7 @@ impl Daemon {
         if let Err(error) = self.declaration.keep(&self.node, &self.cluster.view, facts) {
             self.log_failure("declaration", &error);
         }
+        _ = self.node.note_failed_writes(facts, decision.action);
         self.keep_client(facts);
         self.node.host.workers.drop_stale_job(decision.action, facts.brick == Brick::Down);
         _ = self.keep_healer(decision);

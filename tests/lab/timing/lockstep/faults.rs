@@ -1,5 +1,7 @@
 //! The faults that the tests cause on one node, and how each one ends.
 
+use std::time::Duration;
+
 use crate::lab::harness::{Lab, wait_for};
 use crate::lab::timing::failover::NODES;
 
@@ -23,6 +25,8 @@ libc, PIDFD_GETFD = ctypes.CDLL(None), 438
 timer = libc.syscall(PIDFD_GETFD, os.pidfd_open($(cat /run/bricklayer/lockstep-data00/watcher)), 0, 0)
 libc.timerfd_settime(timer, 0, (ctypes.c_long * 4)(0, 0, 0, 1), None)""#;
 const CRAWL: &str = "while fsfreeze --freeze /glvol00; do sleep 14; fsfreeze --unfreeze /glvol00; sleep 0.2; done";
+const NO_RESTART_IS_DUE: &str =
+    "! grep -q ' /gldata00 fuse' /proc/mounts || test ! -e /run/bricklayer/lockstep-data00/diverged";
 const RECORD: &str = "/var/lib/bricklayer/lockstep/data00/record";
 const BOOT_ID: &str = "cat /proc/sys/kernel/random/boot_id";
 
@@ -122,6 +126,9 @@ impl Fault {
             Self::VolumeIsFull => {
                 let delete = format!("{IS_MOUNTED} && rm -f /gldata00/filler");
                 wait_for("the file is deleted", || NODES.iter().any(|node| lab.try_sh(node, &delete).code == 0));
+                for node in NODES {
+                    lab.wait_until_within(Duration::from_secs(180), node, NO_RESTART_IS_DUE);
+                }
             }
             Self::LinkDown(network) => drop(lab.run(&["link", node, "up", network])),
             Self::BrickHangs => drop(lab.try_sh(node, &format!("kill -CONT {BRICK}"))),

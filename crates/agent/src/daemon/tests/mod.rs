@@ -3,7 +3,7 @@
 mod cases;
 mod host;
 
-use lockstep::{Action, Checkpoint, Compares, Current, Decision, Facts, Holder, Link, Mode, Phase, RULES, Step};
+use lockstep::{Action, Brick, Checkpoint, Compares, Current, Decision, Facts, Holder, Link, Mode, Phase, RULES, Step};
 use tempfile::TempDir;
 
 use self::cases::CASES;
@@ -216,6 +216,25 @@ fn the_server_of_an_image_may_forget_its_changes_only_while_both_replicas_get_th
     assert_eq!(steps.map(|it| is_noted_after(it.0, it.1)), [true, false, true, false]);
     let steps = [Action::GoAlone, Action::Grant, Action::Seal, Action::Release, Action::Renew];
     assert_eq!(steps.map(|it| is_noted_after(it, false)), [false, false, false, true, false]);
+}
+
+#[test]
+fn a_client_that_goes_on_with_a_full_brick_is_mounted_again_when_that_has_room() {
+    for (current, brick, peer_brick, is_due) in [
+        (Current::Me, Brick::Full, Brick::Full, true),
+        (Current::Peer, Brick::Up, Brick::Full, true),
+        (Current::Me, Brick::Up, Brick::Full, false),
+        (Current::Peer, Brick::Full, Brick::Up, false),
+    ] {
+        let Given { node, now, _folder, .. } = Given::new(Action::GoAlone, |_| {});
+        let facts = Facts { current, brick, peer_brick, mode: Mode::Together, ..now.facts };
+        for action in [Some(Action::GoAlone), None] {
+            node.note_failed_writes(&facts, action).unwrap();
+            assert!(!node.notes.has(Note::Remount));
+        }
+        node.note_failed_writes(&Facts { brick: Brick::Up, peer_brick: Brick::Up, ..facts }, None).unwrap();
+        assert_eq!(node.notes.has(Note::Remount), is_due, "{current:?} {brick:?} {peer_brick:?}");
+    }
 }
 
 #[test]
