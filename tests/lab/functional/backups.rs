@@ -25,7 +25,15 @@ pub struct BackedUp {
 impl BackedUp {
     /// Boots the nodes and a server for `ssh` or `s3`, and writes the spec.
     pub fn boot(release: Release, server: &str) -> Self {
-        let lab = Lab::up_with(release, &NODES);
+        Self::on(Lab::up_with(release, &NODES), server)
+    }
+
+    /// Like [`Self::boot`] on Debian 12, but faster. The test must not change the volume of the spec.
+    pub fn with_database(server: &str) -> Self {
+        Self::on(Lab::up_with_database(), server)
+    }
+
+    fn on(lab: Lab, server: &str) -> Self {
         lab.run(&["source", NODES[0], NODES[1]]).exits(0);
         let repository = lab.run(&["repository", server]).exits(0).stdout.trim().to_owned();
         let backup = format!(
@@ -37,8 +45,11 @@ impl BackedUp {
         cluster
     }
 
-    pub fn deploy(release: Release, server: &str) -> Self {
-        let cluster = Self::boot(release, server);
+    pub fn deploy(release: Release) -> Self {
+        let cluster = match release {
+            Release::Bookworm => Self::with_database("ssh"),
+            Release::Trixie => Self::boot(release, "ssh"),
+        };
         cluster.run("apply --yes").exits(0);
         cluster.wait_for_backups(1);
         cluster
@@ -96,7 +107,7 @@ pub fn text_of(time: SystemTime) -> String {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_table_that_was_dropped_after_a_failover_is_restored_with_every_row() {
-    let mut cluster = BackedUp::deploy(Release::Bookworm, "ssh");
+    let mut cluster = BackedUp::deploy(Release::Bookworm);
     let lab = &cluster.lab;
     let client = Client::start(lab, VIP);
     sleep(STEADY_TIME);

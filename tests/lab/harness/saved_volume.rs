@@ -17,7 +17,7 @@ const COMPLETE: &str = "complete";
 
 impl Lab {
     /// Boots two nodes whose disks have the volume of `postgres-ha-tuned.yaml` and its database, which has never run.
-    /// No daemon runs, and nothing else is configured.
+    /// `lockstep.yaml` has the same volume. No daemon runs, and nothing else is configured.
     #[track_caller]
     pub fn up_with_database() -> Self {
         // The settings of a new database depend on the memory of its nodes.

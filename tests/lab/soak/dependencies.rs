@@ -51,7 +51,7 @@ fn restore_gateway(lab: &Lab, node: &str) {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn services_follow_their_database_through_requests_and_two_faults() {
-    let cluster = BackedUp::boot(Release::Bookworm, "ssh");
+    let cluster = BackedUp::with_database("ssh");
     let (lab, check) = (&cluster.lab, format!("pg_isready -h {VIP}"));
     add_service(&cluster, "web", "after: [service01], apartFrom: [service01]", &check);
     add_service(&cluster, "jobs", "after: [service01], with: service01", &check);
@@ -101,7 +101,7 @@ fn services_follow_their_database_through_requests_and_two_faults() {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_service_leaves_a_node_without_its_gateway_only_for_a_node_with_it() {
-    let lab = Lab::up(&NODES);
+    let lab = Lab::up_with_database();
     lab.apply(&lab.spec_from("lockstep.yaml", &[])).exits(0);
     let [first, second] = if lab.owner(NODES[0], SERVICE).unwrap() == NODES[0] { NODES } else { [NODES[1], NODES[0]] };
     let before = operations(&lab, SERVICE);

@@ -85,7 +85,7 @@ fn disturbed(cluster: &TunedCluster, script: &str) -> FinishedCommand {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_drill_stops_at_a_second_fault_and_at_the_decision_of_a_user() {
-    let cluster = TunedCluster::deploy(Release::Bookworm, &NODES, &[("failback: true", "failback: false")]);
+    let cluster = TunedCluster::in_lockstep(&[("failback: true", "failback: false")]);
     disturbed(&cluster, "crm_resource --restart -r service01").exits(1).prints("was started twice on node02");
     let lose_all = "runuser -u postgres -- psql -c 'drop table bricklayer_drill.writes'";
     disturbed(&cluster, lose_all).exits(1).prints("of its acknowledged writes");

@@ -52,7 +52,7 @@ struct Office {
 
 impl Office {
     fn deploy(release: Release) -> Self {
-        let guide = Guide::on_bare_nodes(release, "office.yaml");
+        let guide = Guide::on_prepared_nodes(release, "office.yaml");
         let lab = &guide.lab;
         std::fs::write(lab.path(guide.spec), SPEC.replace("LOGIN", &lab.ssh_login("known_hosts"))).unwrap();
         lab.shell("umask 077; echo private >community; echo Long-Secret-1 >password").exits(0);

@@ -53,7 +53,7 @@ fn drop_packets(lab: &Lab, node: &str, hook: &str, port: u16) {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn status_is_right_about_services_that_meet() {
-    let guide = Guide::on_bare_nodes(Release::Bookworm, "all.yaml");
+    let guide = Guide::on_prepared_nodes(Release::Bookworm, "all.yaml");
     let lab = &guide.lab;
     let status = || guide.run("status -o json");
     lab.run_for_all("registry").exits(0);

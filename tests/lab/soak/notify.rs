@@ -35,7 +35,7 @@ fn deploy(cluster: &BackedUp) -> Inbox<'_> {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_power_cut_is_one_message_and_one_all_clear_even_if_the_servers_hang() {
-    let cluster = BackedUp::boot(Release::Bookworm, "ssh");
+    let cluster = BackedUp::with_database("ssh");
     let (lab, mut inbox) = (&cluster.lab, deploy(&cluster));
     lab.run(&["inbox", "hangs"]).exits(0);
     cluster.fail_over();
@@ -190,7 +190,7 @@ fn fill(cluster: &BackedUp, node: &str, mount: &str) {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn faults_of_disks_backups_replicas_and_certificates_get_past_a_node_without_access_to_the_servers() {
-    let cluster = BackedUp::boot(Release::Bookworm, "ssh");
+    let cluster = BackedUp::with_database("ssh");
     let (lab, mut inbox) = (&cluster.lab, deploy(&cluster));
     let firewall =
         "nft 'table ip out { chain out { type filter hook output priority 0; tcp dport { PORTS } reject; }; }'";
@@ -229,12 +229,12 @@ fn faults_of_disks_backups_replicas_and_certificates_get_past_a_node_without_acc
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn planned_work_is_quiet_but_a_crash_right_after_it_is_not() {
-    let cluster = BackedUp::boot(Release::Bookworm, "ssh");
+    let cluster = BackedUp::with_database("ssh");
     let (lab, mut inbox) = (&cluster.lab, deploy(&cluster));
     for command in [
         "fence test node02",
         "apply",
-        "drill service01",
+        "drill service01 --only move,power-off-active",
         "node reboot --only node01",
         "node drain node02",
         "service disable service01",

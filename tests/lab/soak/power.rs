@@ -5,7 +5,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use crate::lab::harness::{Client, FinishedCommand, Lab, Release, TUNED_SPEC, now, report};
-use crate::lab::timing::failover::{NODES, SERVICE, STEADY_TIME, VIP};
+use crate::lab::timing::failover::{NODES, SERVICE, STEADY_TIME, VIP, deploy_on};
 
 const NOTHING_RUNS: &str = "\
 for daemon in glusterd glusterfsd corosync pacemakerd postgres; do if pgrep -x $daemon; then exit 1; fi; done
@@ -21,8 +21,10 @@ pub struct TunedCluster {
 }
 
 impl TunedCluster {
-    pub fn in_lockstep() -> Self {
-        Self::deploy(Release::Bookworm, &NODES, &[])
+    /// The edits must not change the volume.
+    pub fn in_lockstep(edits: &[(&str, &str)]) -> Self {
+        let (lab, spec) = deploy_on(Lab::up_with_database(), edits);
+        Self { lab, spec, nodes: &NODES }
     }
 
     /// All nodes also mount a second volume through systemd.
@@ -142,7 +144,7 @@ impl TunedCluster {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_pair_in_lockstep_stops_and_starts_without_fencing_or_losing_a_row() {
-    let cluster = TunedCluster::in_lockstep();
+    let cluster = TunedCluster::in_lockstep(&[]);
     let client = Client::start(&cluster.lab, VIP);
     sleep(STEADY_TIME);
     cluster.stop_and_start_beside_watch();

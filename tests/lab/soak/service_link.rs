@@ -9,7 +9,7 @@ use crate::lab::timing::failover::{NODES, SERVICE, STEADY_TIME, VIP};
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_service_leaves_a_node_without_its_link_and_survives_the_reboot_of_a_switch() {
-    let cluster = TunedCluster::deploy(Release::Bookworm, &NODES, &[("failback: true", "failback: false")]);
+    let cluster = TunedCluster::in_lockstep(&[("failback: true", "failback: false")]);
     let lab = &cluster.lab;
     let link = |node, state| _ = lab.run(&["link", node, state, "management"]).exits(0);
     let has_link = |node, value| {

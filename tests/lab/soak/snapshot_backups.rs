@@ -41,9 +41,8 @@ struct Application(Guide);
 
 impl Application {
     fn deploy(release: Release, filesystem: &str) -> Self {
-        let lab = Lab::up_with(release, &NODES);
-        lab.run(&["pdu"]).exits(0);
-        lab.run_for_all("source").exits(0);
+        let guide = Guide::on_prepared_nodes(release, "office.yaml");
+        let lab = &guide.lab;
         let repository = lab.run(&["repository", "ssh"]).exits(0).stdout.trim().to_owned();
         let spec = SPEC.replace("LOGIN", &lab.ssh_login("known_hosts")).replace("FILESYSTEM", filesystem);
         std::fs::write(lab.path("office.yaml"), spec.replace("REPOSITORY", &repository)).unwrap();
@@ -51,7 +50,7 @@ impl Application {
         for node in NODES {
             lab.sh(node, &format!("echo '{UNIT}' >/etc/systemd/system/ledger.service && systemctl daemon-reload"));
         }
-        let app = Self(Guide { lab, spec: "office.yaml" });
+        let app = Self(guide);
         app.0.run("apply").exits(0);
         for node in NODES {
             app.0.lab.sh(node, "sync -f /etc");

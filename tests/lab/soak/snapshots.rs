@@ -80,7 +80,7 @@ fn flood(guide: &Guide, inbox: &mut Inbox<'_>) {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_share_has_previous_versions_and_survives_a_flood() {
-    let guide = Guide::on_bare_nodes(Release::Trixie, "files.yaml");
+    let guide = Guide::on_prepared_nodes(Release::Trixie, "files.yaml");
     guide.run("init --template samba").exits(0);
     guide.adapt();
     guide.add_bob();

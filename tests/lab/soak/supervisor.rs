@@ -58,7 +58,7 @@ fn assert_oom_settings(lab: &Lab) {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_database_in_lockstep_recovers_from_a_hang_but_outlasts_slow_fencing() {
-    let TunedCluster { lab, spec, .. } = &TunedCluster::in_lockstep();
+    let TunedCluster { lab, spec, .. } = &TunedCluster::in_lockstep(&[]);
     assert_recovers_from_hangs(lab);
 
     let client = Client::start(lab, VIP);
@@ -112,7 +112,7 @@ fn a_database_with_an_arbiter_recovers_from_a_hang_and_stops_cleanly_when_all_no
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_database_that_is_frozen_or_slow_to_stop_is_not_killed() {
-    let cluster = TunedCluster::in_lockstep();
+    let cluster = TunedCluster::in_lockstep(&[]);
     let lab = &cluster.lab;
     cluster.run("service freeze service01").exits(0);
     signal(lab, "STOP", POSTMASTER);
@@ -133,7 +133,7 @@ fn a_database_that_is_frozen_or_slow_to_stop_is_not_killed() {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn pacemaker_is_prepared_for_oom_kills_and_returns_after_an_update_if_it_ran() {
-    let cluster = TunedCluster::in_lockstep();
+    let cluster = TunedCluster::in_lockstep(&[]);
     let lab = &cluster.lab;
     assert_oom_settings(lab);
 

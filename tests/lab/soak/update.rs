@@ -43,7 +43,7 @@ fn assert_moved_twice(cluster: &TunedCluster) {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn an_update_of_a_pair_stops_at_a_failure_survives_a_kill_and_loses_no_row() {
-    let cluster = TunedCluster::in_lockstep();
+    let cluster = TunedCluster::in_lockstep(&[]);
     let TunedCluster { lab, spec, .. } = &cluster;
     let update = ["node", "update", "--yes", "--run", UPDATE, spec];
     let client = Client::start(lab, VIP);

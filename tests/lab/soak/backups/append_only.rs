@@ -17,7 +17,7 @@ fn from_manual(language: &str) -> String {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn the_key_of_the_nodes_cannot_erase_a_bucket_with_versions() {
-    let cluster = BackedUp::boot(Release::Bookworm, "minio");
+    let cluster = BackedUp::with_database("minio");
     let lab = &cluster.lab;
     let server = lab.ssh_dir().with_file_name("repository/minio");
     let admin = |command: &str| lab.shell(&format!(". {}/clients.env; {command}", server.display()));

@@ -9,7 +9,7 @@ const STATE: &str = "/var/lib/bricklayer/backups/nightly";
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_running_database_gets_a_backup_that_survives_a_cancelled_restore_and_a_break() {
-    let cluster = BackedUp::boot(Release::Bookworm, "ssh");
+    let cluster = BackedUp::with_database("ssh");
     let lab = &cluster.lab;
     // A second volume stands in for a share that both nodes mount.
     let write_spec = |backups: &str| {

@@ -7,7 +7,7 @@ use crate::lab::timing::failover::VIP;
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn wrong_checksums_and_stale_indexes_are_found() {
-    let cluster = BackedUp::deploy(Release::Trixie, "ssh");
+    let cluster = BackedUp::deploy(Release::Trixie);
     let (lab, node) = (&cluster.lab, cluster.nodes().0);
     cluster.insert(1);
     cluster.run("backup verify nightly").exits(0).prints("match their indexes");

@@ -6,7 +6,7 @@ use crate::lab::harness::Release;
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_local_repository_is_refused_and_a_backup_is_tested_also_without_room() {
-    let cluster = BackedUp::boot(Release::Bookworm, "ssh");
+    let cluster = BackedUp::with_database("ssh");
     let lab = &cluster.lab;
     for node in NODES {
         lab.sh(node, "mkdir -p /mnt/nas /mnt/small && mount -t tmpfs -o size=100m small /mnt/small");

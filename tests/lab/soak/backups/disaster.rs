@@ -52,7 +52,7 @@ fn bare_machines_get_every_archived_row_of_an_image_from_s3() {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn the_runbook_restores_with_pgbackrest_alone_and_a_later_restore_undoes_that() {
-    let cluster = BackedUp::deploy(Release::Bookworm, "ssh");
+    let cluster = BackedUp::deploy(Release::Bookworm);
     let lab = &cluster.lab;
     let insert = |number: u32| {
         lab.psql(VIP, &format!("CREATE TABLE IF NOT EXISTS t (n int); INSERT INTO t VALUES ({number})"));

@@ -16,7 +16,7 @@ fn start_time(cluster: &BackedUp) -> String {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn power_cuts_during_a_backup_and_in_each_part_of_a_restore_lose_nothing() {
-    let cluster = BackedUp::boot(Release::Bookworm, "ssh");
+    let cluster = BackedUp::with_database("ssh");
     let lab = &cluster.lab;
     cluster.run("apply --yes").exits(0);
     // The first scheduled backup is interrupted, and nobody asks for it again.
@@ -49,7 +49,7 @@ fn power_cuts_during_a_backup_and_in_each_part_of_a_restore_lose_nothing() {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_wrong_password_a_time_outside_the_archive_and_damage_leave_the_service_alone() {
-    let cluster = BackedUp::deploy(Release::Bookworm, "ssh");
+    let cluster = BackedUp::deploy(Release::Bookworm);
     let lab = &cluster.lab;
     let (client, started) = (Client::start(lab, VIP), start_time(&cluster));
     let password = std::fs::read_to_string(lab.path("password")).unwrap();
@@ -89,7 +89,7 @@ fn a_wrong_password_a_time_outside_the_archive_and_damage_leave_the_service_alon
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_database_that_cannot_start_after_a_crash_is_restored_with_its_last_commits() {
-    let cluster = BackedUp::boot(Release::Bookworm, "ssh");
+    let cluster = BackedUp::with_database("ssh");
     cluster.edit("nightly: {", "nightly: {scratch: /var/tmp, ");
     cluster.run("apply --yes").exits(0);
     cluster.wait_for_backups(1);
@@ -108,7 +108,7 @@ fn a_database_that_cannot_start_after_a_crash_is_restored_with_its_last_commits(
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn an_unreachable_repository_neither_fills_the_volume_nor_delays_a_move() {
-    let cluster = BackedUp::deploy(Release::Bookworm, "ssh");
+    let cluster = BackedUp::deploy(Release::Bookworm);
     let (lab, (active, standby)) = (&cluster.lab, cluster.nodes());
     lab.psql(VIP, "ALTER SYSTEM SET max_wal_size = '64MB'");
     lab.psql(VIP, "SELECT pg_reload_conf()");

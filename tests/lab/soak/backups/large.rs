@@ -11,7 +11,7 @@ const DIGEST: &str = "SELECT count(*), sum(hashtext(text)) FROM documents";
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn five_gib_are_backed_up_under_load_and_restored() {
-    let cluster = BackedUp::deploy(Release::Bookworm, "ssh");
+    let cluster = BackedUp::deploy(Release::Bookworm);
     let lab = &cluster.lab;
     let client = |program: &str, args: &[&str]| {
         let words = [&["admin", program, "-h", VIP, "-U", "postgres"], args].concat();
@@ -47,7 +47,7 @@ fn five_gib_are_backed_up_under_load_and_restored() {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn on_debian_13_a_differential_backup_has_only_the_changed_blocks() {
-    let cluster = BackedUp::deploy(Release::Trixie, "ssh");
+    let cluster = BackedUp::deploy(Release::Trixie);
     let (lab, script) = (&cluster.lab, "/usr/local/lib/bricklayer/backup nightly");
     lab.psql(VIP, "CREATE TABLE t AS SELECT 1 AS n, gen_random_uuid() FROM generate_series(1, 300000)");
     lab.psql(VIP, "VACUUM (FREEZE, ANALYZE) t");

@@ -7,7 +7,7 @@ use crate::lab::timing::failover::{SERVICE, VIP};
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_far_repository_that_is_down_does_not_hold_up_the_near_one_and_a_full_one_is_freed() {
-    let cluster = BackedUp::boot(Release::Bookworm, "ssh");
+    let cluster = BackedUp::with_database("ssh");
     let lab = &cluster.lab;
     cluster.limit_repository();
     cluster.deploy_with_offsite(lab.run(&["repository", "s3"]).exits(0).stdout.trim());

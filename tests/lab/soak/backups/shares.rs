@@ -70,7 +70,7 @@ fn assert_an_interruption_leaves_nothing(guide: &Guide, node: &str) {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn a_deleted_folder_comes_back() {
-    let guide = Guide::on_bare_nodes(Release::Trixie, "office.yaml");
+    let guide = Guide::on_prepared_nodes(Release::Trixie, "office.yaml");
     let lab = &guide.lab;
     std::fs::write(lab.path("office.yaml"), SPEC.replace("LOGIN", &lab.ssh_login("known_hosts"))).unwrap();
     lab.shell("umask 077; echo private >community; echo Long-Secret-1 >password; echo Dear >letter").exits(0);

@@ -35,7 +35,7 @@ fn compare(what: &str, runs: u32, ours: impl Fn() -> f64, other: impl Fn() -> f6
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn compared_with_pgbackrest_by_hand() {
-    let cluster = BackedUp::deploy(Release::Bookworm, "ssh");
+    let cluster = BackedUp::deploy(Release::Bookworm);
     let (lab, node) = (&cluster.lab, cluster.nodes().0);
     let pgbench = |options: &str| lab.sh(node, &format!("pgbench -h {VIP} -U postgres {options} postgres 2>&1"));
     pgbench(&format!("-i -q -s {}", std::env::var("BRICKLAYER_LAB_SCALE").as_deref().unwrap_or("20")));

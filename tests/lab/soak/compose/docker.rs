@@ -90,7 +90,7 @@ impl Shop {
 }
 
 fn run_all(release: Release) {
-    let shop = Shop::new(Guide::on_bare_nodes(release, "office.yaml"), PDU);
+    let shop = Shop::new(Guide::on_prepared_nodes(release, "office.yaml"), PDU);
     let (guide, lab) = (&shop.guide, &shop.guide.lab);
     fs::write(lab.path("shop/compose.yaml"), COMPOSE).unwrap();
     for node in NODES {

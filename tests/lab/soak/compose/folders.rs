@@ -131,7 +131,7 @@ impl Shop {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn applications_use_a_folder_of_a_share_and_outlast_a_nas_that_hangs() {
-    let shop = Shop::new(Guide::on_bare_nodes(Release::Bookworm, "office.yaml"), &[SERVICES, PDU].concat());
+    let shop = Shop::new(Guide::on_prepared_nodes(Release::Bookworm, "office.yaml"), &[SERVICES, PDU].concat());
     let (guide, lab) = (&shop.guide, &shop.guide.lab);
     guide.edit("      - ip: {address: 192.168.7.83/24}\n", "");
     fs::write(lab.path("shop/compose.yaml"), COMPOSE).unwrap();

@@ -12,7 +12,7 @@ const CREATE: &str = "CREATE TABLE IF NOT EXISTS orders (n bigint PRIMARY KEY)";
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn one_command_returns_each_order_from_before_an_update() {
-    let shop = Shop::new(Guide::on_bare_nodes(Release::Trixie, "office.yaml"), PDU);
+    let shop = Shop::new(Guide::on_prepared_nodes(Release::Trixie, "office.yaml"), PDU);
     let (guide, lab) = (&shop.guide, &shop.guide.lab);
     guide.run("apply").exits(0);
     shop.await_orders();

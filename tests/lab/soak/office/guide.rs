@@ -25,6 +25,14 @@ impl Guide {
         Self { lab, spec }
     }
 
+    /// The nodes already have the packages of a cluster, which takes minutes off a test that follows no guide.
+    pub fn on_prepared_nodes(release: Release, spec: &'static str) -> Self {
+        let lab = Lab::up_with(release, &NODES);
+        lab.run_for_all("source").exits(0);
+        lab.run(&["pdu"]).exits(0);
+        Self { lab, spec }
+    }
+
     /// Runs each block of commands on the admin host, or on node03 if its comment says that it is for a client.
     pub fn follow(&self, page: &str) {
         let parts: Vec<&str> = page.split("```").collect();

@@ -174,7 +174,7 @@ fn commits_survive_failures_and_restores() {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn eight_clients_lose_no_commit_in_ten_power_cuts() {
-    let guide = Guide::on_bare_nodes(Release::Bookworm, "maria.yaml");
+    let guide = Guide::on_prepared_nodes(Release::Bookworm, "maria.yaml");
     let lab = &guide.lab;
     fs::write(lab.path("old.sql"), DUMP).unwrap();
     guide.follow(include_str!("../../../../docs/mariadb.md"));

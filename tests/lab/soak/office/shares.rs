@@ -98,7 +98,7 @@ fn remove_user(guide: &Guide) {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn bins_homes_guests_and_own_passwords_survive_a_pulled_plug() {
-    let guide = Guide::on_bare_nodes(Release::Trixie, "files.yaml");
+    let guide = Guide::on_prepared_nodes(Release::Trixie, "files.yaml");
     let lab = &guide.lab;
     lab.run(&["ipv6", "--dual", "node01", "node02"]).exits(0);
     guide.run("init --template samba").exits(0);

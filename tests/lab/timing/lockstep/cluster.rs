@@ -34,7 +34,7 @@ impl Cluster {
 
     /// Continues with the cluster of the previous test, or deploys a new one.
     pub fn deploy() -> Self {
-        Self::deploy_on(Lab::reuse(Self::SPEC, &[]).unwrap_or_else(|| Lab::up(&NODES)))
+        Self::deploy_on(Lab::reuse(Self::SPEC, &[]).unwrap_or_else(Lab::up_with_database))
     }
 
     pub fn deploy_on(lab: Lab) -> Self {
