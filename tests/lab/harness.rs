@@ -19,6 +19,7 @@ mod witness;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
@@ -56,6 +57,8 @@ pub struct Lab {
     nodes: Vec<String>,
     /// The test's temporary folder, with the spec, its secrets, and bricklayer's state.
     folder: TempDir,
+    /// The `bricklayer` that commands run.
+    program: Mutex<String>,
 }
 
 /// The Debian release of the nodes.
@@ -98,7 +101,8 @@ impl Lab {
         kept_cluster::remove_kept();
         let name = format!("t{}-{}", std::process::id(), LABS.fetch_add(1, Ordering::Relaxed));
         let folder = tempfile::tempdir().expect("a temporary folder");
-        let lab = Self { name, release, nodes: nodes.iter().map(ToString::to_string).collect(), folder };
+        let program = Mutex::new(binary());
+        let lab = Self { name, release, nodes: nodes.iter().map(ToString::to_string).collect(), folder, program };
         lab.run(&[&["up"], how, nodes].concat()).exits(0);
         lab
     }
@@ -211,9 +215,18 @@ impl Lab {
         }
     }
 
+    fn program(&self) -> String {
+        self.program.lock().expect("no thread panics with it").clone()
+    }
+
+    /// Puts another `bricklayer` on the admin host.
+    pub fn install(&self, program: String) {
+        *self.program.lock().expect("no thread panics with it") = program;
+    }
+
     /// Runs bricklayer on the admin host. `args` must include the path of the spec.
     pub fn bricklayer(&self, args: &[&str]) -> FinishedCommand {
-        self.run(&[&["admin", &binary()], args].concat())
+        self.run(&[&["admin", &self.program()], args].concat())
     }
 
     /// Starts Chromium on the admin host, for a page of `host`.
@@ -243,7 +256,7 @@ impl Lab {
     pub fn start(&self, args: &[&str]) -> Running {
         // The script replaces itself with `exec`, so signals to this process reach bricklayer.
         let mut command = self.command(SCRIPT);
-        command.args(["admin", &binary()]).args(args);
+        command.args(["admin", &self.program()]).args(args);
         Running::start(&mut command, &format!("bricklayer {} &", args.join(" ")))
     }
 

@@ -79,6 +79,6 @@ impl Lab {
         let prepare = r#"cd "$1"; bricklayer() { case $1 in apply | fence) "$0" "$@" --yes ;; *) "$0" "$@" ;; esac; }"#;
         let config = self.ssh_dir().join("config");
         let script = format!("{prepare}\nexport no_proxy='*' RSYNC_RSH='ssh -F {}'\n{command}", config.display());
-        self.run(&["admin", "sh", "-ec", &script, &super::binary(), &self.path("")])
+        self.run(&["admin", "sh", "-ec", &script, &self.program(), &self.path("")])
     }
 }

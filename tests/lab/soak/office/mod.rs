@@ -6,5 +6,5 @@ mod mariadb;
 mod nfs;
 pub mod samba;
 mod shares;
-mod whole;
+pub mod whole;
 mod wiki;

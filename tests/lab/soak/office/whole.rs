@@ -9,7 +9,7 @@ use super::wiki;
 use crate::lab::harness::inbox::Inbox;
 use crate::lab::harness::{FinishedCommand, Release};
 
-fn smb(guide: &Guide, commands: &str) -> FinishedCommand {
+pub fn smb(guide: &Guide, commands: &str) -> FinishedCommand {
     let share = format!("//{}/office", guide.address("files"));
     guide.lab.shell(&format!("PASSWD_FILE=ann.password timeout 30 smbclient -t 5 -U ann {share} -c '{commands}'"))
 }
@@ -21,7 +21,7 @@ fn sql(guide: &Guide, query: &str) -> FinishedCommand {
 }
 
 /// Fills in what only the user knows: the fence device, the place of the backups, and the mail server.
-fn write_spec(guide: &Guide, inbox: &Inbox<'_>) {
+pub fn write_spec(guide: &Guide, inbox: &Inbox<'_>) {
     let lab = &guide.lab;
     lab.init("--template samba office.yaml").exits(0).prints("fence device");
     guide.run("init --template mediawiki --template postgresql --template backups --template mail").exits(0);
@@ -39,7 +39,8 @@ fn write_spec(guide: &Guide, inbox: &Inbox<'_>) {
     guide.edit("{directory: /mnt/nas}", lab.run(&["repository", "ssh"]).exits(0).stdout.trim());
 }
 
-fn write_through_failures(guide: &Guide) {
+/// Gives `work` a client that stores a number in all services, and then asserts that they have each acknowledged number.
+pub fn assert_keeps_writes(guide: &Guide, work: impl FnOnce(&(dyn Fn(u64) -> bool + Sync))) {
     sql(guide, "CREATE TABLE numbers (number bigint)").exits(0);
     let to_wiki = wiki::writer(guide);
     let to_database = |number| sql(guide, &format!("INSERT INTO numbers VALUES ({number})")).code == 0;
@@ -50,7 +51,7 @@ fn write_through_failures(guide: &Guide) {
     };
     let clients: [&(dyn Fn(u64) -> bool + Sync); 3] = [&to_wiki, &to_database, &to_share];
     let stored = Mutex::new([const { BTreeSet::new() }; 3]);
-    guide.write_through_failures("files", |number| {
+    work(&|number| {
         let results = clients.map(|write| write(number));
         stored
             .lock()
@@ -85,7 +86,7 @@ fn an_office_of_sixty_lines_loses_nothing() {
     write_spec(&guide, &inbox);
     guide.run("apply").exits(0);
     guide.run("status").exits(0);
-    write_through_failures(&guide);
+    assert_keeps_writes(&guide, |write| _ = guide.write_through_failures("files", write));
     assert!(inbox.of("starttls").iter().any(|mail| mail.contains("was fenced")));
     get_a_folder_back(&guide);
 }

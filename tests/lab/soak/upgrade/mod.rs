@@ -3,6 +3,7 @@
 
 mod all_services;
 mod containers;
+mod office;
 
 use std::path::PathBuf;
 use std::thread::sleep;
