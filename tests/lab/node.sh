@@ -34,8 +34,8 @@ node_up() {
 
 node_is_running() {
   local pid words dir=$LAB_DIR/nodes/$1
-  # The PID may have been reused for another process.
-  { read -r pid <"$dir/pid" && mapfile -d '' -t words <"/proc/$pid/cmdline"; } 2>/dev/null &&
+  # The PID may have been reused for another process. While setsid replaces itself, it has no command line for a moment.
+  { read -r pid <"$dir/pid" && mapfile -d '' -t words <"/proc/$pid/cmdline"; } 2>/dev/null && [[ ${words[0]-} != setsid ]] &&
     [[ " ${words[*]} " == *" --directory=$dir/root "* || " ${words[*]} " == *" -name $dir/machine "* ]]
 }
 
