@@ -3,7 +3,7 @@
 use std::thread::sleep;
 
 use super::power::TunedCluster;
-use crate::lab::harness::{Release, now, report};
+use crate::lab::harness::{now, report};
 use crate::lab::timing::failover::{NODES, SERVICE, STEADY_TIME, VIP};
 
 #[test]

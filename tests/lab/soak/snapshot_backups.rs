@@ -1,7 +1,7 @@
 //! Backs up from the snapshots of an image, and restores storage that has no room for a second copy.
 
 use super::office::guide::{Guide, NODES, RECOVERY};
-use crate::lab::harness::{Lab, Release};
+use crate::lab::harness::Release;
 
 const SPEC: &str = "\
 apiVersion: bricklayer/v1

@@ -31,6 +31,14 @@ struct Office {
     guide: Guide,
 }
 
+fn await_that(what: &str, holds: impl Fn() -> bool) {
+    let start = Instant::now();
+    while !holds() {
+        assert!(start.elapsed() < RECOVERY, "it is not true that {what}");
+        sleep(Duration::from_secs(1));
+    }
+}
+
 impl Office {
     fn new(release: Release) -> Self {
         let guide = Guide::on_bare_nodes(release, "office.yaml");
@@ -66,24 +74,16 @@ impl Office {
         self.guide.lab.shell(&format!("PASSWD_FILE=password smbclient //{ADDRESS}/office -U ann -c '{commands}'"))
     }
 
-    fn await_that(&self, what: &str, holds: impl Fn() -> bool) {
-        let start = Instant::now();
-        while !holds() {
-            assert!(start.elapsed() < RECOVERY, "it is not true that {what}");
-            sleep(Duration::from_secs(1));
-        }
-    }
-
     fn await_names(&self) {
         for (site, path) in [(SHOP, "motto.txt"), (SCANS, "cgi-bin/show"), (CHAT, "")] {
-            self.await_that(&format!("{} answers", site[0]), || self.curl(site, path).code == 0);
+            await_that(&format!("{} answers", site[0]), || self.curl(site, path).code == 0);
         }
     }
 
     /// Saves a new file to the share, which the container must read.
     fn scan(&self, name: &str) {
         fs::write(self.guide.lab.path(name), name).unwrap();
-        self.await_that("the share takes a file", || self.smb(&format!("put {name} Scans/{name}")).code == 0);
+        await_that("the share takes a file", || self.smb(&format!("put {name} Scans/{name}")).code == 0);
         assert_eq!(self.curl(SCANS, &format!("scans/{name}")).exits(0).stdout, name);
     }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::docs::page;
 use crate::lab::functional::backups::{BackedUp, NODES, text_of};
-use crate::lab::harness::{Release, now};
+use crate::lab::harness::now;
 
 /// The first block of code in that language in the section of the manual.
 fn from_manual(language: &str) -> String {

@@ -1,7 +1,7 @@
 //! Tests a backup that is added to a running database, ended and added again, with a directory as its repository.
 
 use crate::lab::functional::backups::{BackedUp, NODES, SCHEDULED_WITHIN, text_of};
-use crate::lab::harness::{Release, now};
+use crate::lab::harness::now;
 use crate::lab::timing::failover::{SERVICE, VIP};
 
 const STATE: &str = "/var/lib/bricklayer/backups/nightly";

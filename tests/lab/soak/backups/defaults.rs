@@ -1,7 +1,6 @@
 //! Tests the scheduled test of a backup without room for a copy, and the refusal of a local repository.
 
 use crate::lab::functional::backups::{BackedUp, NODES, SCHEDULED_WITHIN};
-use crate::lab::harness::Release;
 
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]

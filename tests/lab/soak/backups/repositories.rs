@@ -1,7 +1,7 @@
 //! Tests a database whose repositories are unreachable, behind or full.
 
 use crate::lab::functional::backups::{BackedUp, SCHEDULED_WITHIN, text_of};
-use crate::lab::harness::{Release, now};
+use crate::lab::harness::now;
 use crate::lab::timing::failover::{SERVICE, VIP};
 
 #[test]
