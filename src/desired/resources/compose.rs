@@ -44,7 +44,8 @@ pub struct Compose {
     /// The profiles whose containers also run: `[search]`. The default is `COMPOSE_PROFILES` in `.env`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub profiles: Option<Vec<String>>,
-    /// Any text, such as a date: `2027-01-31`. When it changes, `apply` pulls all images again, for tags such as `latest`.
+    /// Any text, such as a date: `2027-01-31`. When it changes, `apply` pulls all container images again, for tags such
+    /// as `latest`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refresh: Option<String>,
     /// A reference to the file that `podman login --authfile` writes, for private registries: `{file: ./auth.json}`.

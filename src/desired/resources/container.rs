@@ -12,8 +12,8 @@ use super::resource_type::Timeouts;
 use crate::desired::format::variables;
 use crate::model::{ContainerName, ResourceId, SecretRef, VariableName};
 
-/// A Compose application with one container, without a Compose file. `apply` puts the same image on all nodes, so a
-/// failover needs no registry. Each start makes a new container, so only its `volumes` keep data. A change restarts it.
+/// A Compose application with one container, without a Compose file. `apply` puts the same container image on all nodes,
+/// so a failover needs no registry. Each start makes a new container, so only its `volumes` keep data. A change restarts it.
 /// The containers of a service reach each other by their names.
 ///
 /// ```yaml
@@ -30,7 +30,7 @@ use crate::model::{ContainerName, ResourceId, SecretRef, VariableName};
 pub struct Container {
     /// A name that no other container of the cluster has. On the nodes, it is `bricklayer-NAME`.
     pub name: ContainerName,
-    /// The image with its registry, and a tag or a digest. The nodes keep their image until you change this text.
+    /// The container image with its registry, and a tag or a digest. The nodes keep what they have pulled until you change this text.
     pub image: String,
     /// A reference to the file that `podman login --authfile` writes, for a private registry: `{file: ./auth.json}`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -51,7 +51,7 @@ pub struct Container {
     /// Environment variables whose values are secrets of one line: `{DB_PASSWORD: {file: ./app.password}}`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub secrets: BTreeMap<VariableName, SecretRef>,
-    /// The command in place of that of the image: `[httpd, -f]`.
+    /// The command in place of that of the container image: `[httpd, -f]`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub command: Vec<String>,
     /// As in a Compose file: `unless-stopped`. A container that ends always restarts, so `no` is not allowed.
