@@ -94,6 +94,9 @@ fn unreadable_sectors_come_from_a_current_replica_and_from_a_stale_one_only_on_r
     cluster.wait_until_current();
     await_status(&cluster, 0, "may be outdated");
     assert!(target.is_intact(active));
+    // The resync has copied only the changed blocks, so nothing has met the bad sector of the standby yet.
+    lab.bricklayer(&["volume", "verify", "data00", &cluster.spec]).exits(0).prints("could not read some blocks");
+    await_remapping(&cluster);
     cluster.assert_undisturbed(client);
 }
 

@@ -99,7 +99,12 @@ fn the_service_returns_on_the_good_disk_if_only_a_mount_finds_the_damage() {
     cluster.wait_until(standby, "test -e /var/lib/bricklayer/lockstep/data00/unmountable");
     await_status(&cluster, 2, &format!("{active} has every write"));
     lab.boot_all();
-    assert_eq!(cluster.active_and_standby().0, active);
+    // The service can start on either node, because the standby then reads the good replica over the network.
+    cluster.wait_until(
+        standby,
+        &format!("journalctl -u bricklayer-lockstep-data00 | grep 'yield: .* current {standby}@'"),
+    );
+    cluster.active_and_standby();
     cluster.wait_until_resynced();
     await_status(&cluster, 0, "can fail over");
 
