@@ -12,9 +12,8 @@ fn sql(lab: &Lab, query: &str) -> FinishedCommand {
     lab.shell(&format!("PGPASSWORD=$(cat app.password) {connect} -XqAt -c '{query}'"))
 }
 
-/// Follows the guide up to its tests of the fence devices.
+/// Follows the guide from the spec that `init` wrote up to its tests of the fence devices.
 pub fn deploy_and_test_fencing(lab: &Lab) {
-    lab.init("db.yaml").exits(0).prints("node02: 192.168.8.12, debian 1").prints("GiB free on /glvol00");
     std::fs::write(lab.path("db.yaml"), lab.prepare_guide()).unwrap();
     for (command, _) in &Lab::guide_commands(1..=4) {
         match command.split(' ').take(2).collect::<Vec<_>>()[..] {
@@ -50,6 +49,7 @@ pub fn pull_the_plug(lab: &Lab) -> (String, &'static str) {
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn the_guide_works_from_bare_nodes_to_a_pulled_plug() {
     let lab = Lab::up_bare(Release::Bookworm, &NODES);
+    lab.init("db.yaml").exits(0).prints("node02: 192.168.8.12, debian 12, 1 GiB free on /glvol00");
     deploy_and_test_fencing(&lab);
     controls::assert_private(&lab, "node01");
     controls::import(&lab, "node02");

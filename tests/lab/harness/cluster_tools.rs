@@ -34,6 +34,8 @@ impl Lab {
     pub(super) fn edited_spec(&self, file: &str, edits: &[(&str, &str)]) -> String {
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("specs").join(file);
         let mut text = std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+        let transports = ["transport: {ssh: {user: root}}", "transport: simulated"];
+        assert!(transports.iter().any(|line| text.contains(line)), "{file} has none of {transports:?}");
         text = text.replace("{ssh: {user: root}}", &format!("{{ssh: {}}}", self.ssh_login("known_hosts")));
         for (from, to) in edits {
             assert!(text.contains(from), "{file} has no `{from}`");

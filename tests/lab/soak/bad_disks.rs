@@ -44,6 +44,7 @@ fn a_dead_sector_of_the_active_node_only_restarts_its_service_and_disturbs_no_ot
 
     lab.run(&["sectors", active, "mend"]).exits(0);
     await_status(&cluster, 0, &format!("disk /dev/vdb on {active}"));
+    cluster.wait_until_resynced();
 }
 
 /// Other writes to the same file overlap the one that fails, so GlusterFS clears its mark.
