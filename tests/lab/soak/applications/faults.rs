@@ -3,7 +3,7 @@
 use std::fs;
 use std::thread::scope;
 
-use super::{ADDRESS, CHAT, Office, SCANS, SHOP, await_that};
+use super::{ADDRESS, CHAT, Office, RECOVERY, SCANS, SHOP, await_that};
 use crate::lab::harness::Release;
 use crate::lab::soak::office::guide::NODES;
 
@@ -67,7 +67,7 @@ impl Office {
 
     fn await_pages_of(&self, sites: &[[&str; 2]]) {
         for site in sites {
-            await_that(&format!("{} answers", site[0]), || self.curl(*site, "").code == 0);
+            await_that(&format!("{} answers", site[0]), RECOVERY, || self.curl(*site, "").code == 0);
         }
     }
 
@@ -85,7 +85,7 @@ impl Office {
         let is_closed = |address: &str| lab.shell(&format!("curl -s -m 5 {address}:8080")).code == 7;
         assert!(is_closed(ADDRESS) && is_closed(&format!("192.168.7.1{}", &node[5..])));
         lab.sh(node, "nft flush ruleset");
-        await_that("the port is closed again", || is_closed(ADDRESS));
+        await_that("the port is closed again", RECOVERY, || is_closed(ADDRESS));
     }
 
     fn assert_renewals_reach_the_clients(&self) {
@@ -112,7 +112,9 @@ impl Office {
     fn assert_apply_replaces_a_damaged_certificate(&self) {
         let damage = "truncate -s 100 /etc/bricklayer/tls/proxy.pem; systemctl reload bricklayer-proxy";
         self.guide.lab.sh(self.active(), damage);
-        await_that("it is reported", || self.guide.run("status -v").stdout.contains("apply` issues a new one"));
+        await_that("it is reported", RECOVERY, || {
+            self.guide.run("status -v").stdout.contains("apply` issues a new one")
+        });
         self.guide.run("apply").exits(0);
         self.await_pages();
     }
@@ -128,7 +130,7 @@ impl Office {
             systemctl reload bricklayer-proxy"
         );
         lab.sh(self.active(), &expiring);
-        await_that("it is renewed", || self.certificates_issued() == before + 1);
+        await_that("it is renewed", RECOVERY, || self.certificates_issued() == before + 1);
         self.await_pages();
     }
 }

@@ -4,11 +4,9 @@
 mod faults;
 
 use std::fs;
-use std::thread::sleep;
-use std::time::{Duration, Instant};
 
 use super::compose::PDU;
-use super::office::guide::{Guide, NODES, RECOVERY};
+use super::office::guide::{Guide, NODES, RECOVERY, await_that};
 use crate::lab::harness::{FinishedCommand, Release};
 
 const ADDRESS: &str = "192.168.7.80";
@@ -29,14 +27,6 @@ for frame in b'\x81\x02hi', b'\x81\x02ho':
 
 struct Office {
     guide: Guide,
-}
-
-fn await_that(what: &str, holds: impl Fn() -> bool) {
-    let start = Instant::now();
-    while !holds() {
-        assert!(start.elapsed() < RECOVERY, "it is not true that {what}");
-        sleep(Duration::from_secs(1));
-    }
 }
 
 impl Office {
@@ -76,14 +66,14 @@ impl Office {
 
     fn await_names(&self) {
         for (site, path) in [(SHOP, "motto.txt"), (SCANS, "cgi-bin/show"), (CHAT, "")] {
-            await_that(&format!("{} answers", site[0]), || self.curl(site, path).code == 0);
+            await_that(&format!("{} answers", site[0]), RECOVERY, || self.curl(site, path).code == 0);
         }
     }
 
     /// Saves a new file to the share, which the container must read.
     fn scan(&self, name: &str) {
         fs::write(self.guide.lab.path(name), name).unwrap();
-        await_that("the share takes a file", || self.smb(&format!("put {name} Scans/{name}")).code == 0);
+        await_that("the share takes a file", RECOVERY, || self.smb(&format!("put {name} Scans/{name}")).code == 0);
         assert_eq!(self.curl(SCANS, &format!("scans/{name}")).exits(0).stdout, name);
     }
 

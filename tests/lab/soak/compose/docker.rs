@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use super::{PDU, Shop};
 use crate::lab::harness::Release;
-use crate::lab::soak::office::guide::{Guide, NODES, RECOVERY};
+use crate::lab::soak::office::guide::{Guide, NODES, RECOVERY, await_that};
 
 /// The registry has `example/copy` only by its tag.
 const COMPOSE: &str = r##"
@@ -60,7 +60,7 @@ impl Shop {
 
     fn assert_the_service_has_its_own_address_beside_sshd(&self, other_node: &str) {
         let lab = &self.guide.lab;
-        Self::await_that("the container answers on port 22", RECOVERY, || self.get("192.168.7.83:22/web").code == 0);
+        await_that("the container answers on port 22", RECOVERY, || self.get("192.168.7.83:22/web").code == 0);
         lab.sh(other_node, &format!("systemd-run --unit=mirror python3 -c '{MIRROR}'"));
         lab.wait_until(other_node, "ss -Hltn | grep -q :7007");
         let address = if other_node == NODES[0] { "192.168.7.11" } else { "192.168.7.12" };
@@ -83,7 +83,7 @@ impl Shop {
         let began = Instant::now();
         self.output("checked", "sh -c 'touch /tmp/hang; : >/tmp/checks'");
         let checks = || self.output("checked", "wc -l /tmp/checks");
-        Self::await_that("three checks have begun", RECOVERY, || checks().starts_with("3 "));
+        await_that("three checks have begun", RECOVERY, || checks().starts_with("3 "));
         assert!(began.elapsed() > Duration::from_secs(24));
         assert!(self.output("checked", "ps -o args").lines().filter(|it| *it == "sleep 999").count() <= 1);
     }

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use super::{PDU, Shop};
 use crate::lab::harness::{FinishedCommand, Release};
-use crate::lab::soak::office::guide::{Guide, NODES, RECOVERY};
+use crate::lab::soak::office::guide::{Guide, NODES, RECOVERY, await_that};
 
 const SERVICES: &str = "  files:
     storage: {size: 1GiB, filesystem: xfs}
@@ -60,7 +60,7 @@ impl Shop {
 
     fn assert_both_sides_can_write(&self, name: &str) {
         let lab = &self.guide.lab;
-        Self::await_that("the archive writes", RECOVERY, || self.as_archive("touch /scans/probe").code == 0);
+        await_that("the archive writes", RECOVERY, || self.as_archive("touch /scans/probe").code == 0);
         let script =
             format!("cd /scans; mkdir -m 755 {name}; umask 077; echo own >{name}/own; echo plain >{name}/plain");
         self.as_archive(&format!("{script}; chmod 644 {name}/plain")).exits(0);
@@ -104,7 +104,7 @@ impl Shop {
         let is_reported =
             |text| guide.run("status").stdout.split_whitespace().collect::<Vec<_>>().join(" ").contains(text);
         signal("STOP");
-        Self::await_that("status names the NAS", RECOVERY, || is_reported("waits for the NAS /mnt/nas/export"));
+        await_that("status names the NAS", RECOVERY, || is_reported("waits for the NAS /mnt/nas/export"));
         guide.run("plan").prints("the NAS at /mnt/nas/export does not answer");
         signal("CONT");
         self.await_export();
@@ -115,7 +115,7 @@ impl Shop {
         lab.sh(first, &format!("crm_resource --move --resource web --node {second}"));
         lab.wait_for_service_on(second, "shop");
         assert!(began.elapsed() < Duration::from_secs(80));
-        Self::await_that("status names the NAS", RECOVERY, || is_reported("which is not mounted"));
+        await_that("status names the NAS", RECOVERY, || is_reported("which is not mounted"));
         lab.sh(second, "! ls /mnt/nas/export/* && ! podman container exists bricklayer-shop_export");
         for node in NODES {
             lab.sh(node, MOUNT);
@@ -150,7 +150,7 @@ fn applications_use_a_folder_of_a_share_and_outlast_a_nas_that_hangs() {
     let before = samba();
     guide.run("backup run nightly").exits(0);
     assert_eq!(samba(), before);
-    Shop::await_that("the shop runs again", RECOVERY, || lab.owner(NODES[0], "shop").is_some());
+    await_that("the shop runs again", RECOVERY, || lab.owner(NODES[0], "shop").is_some());
 
     shop.assert_both_sides_can_write("first");
     shop.assert_users_keep_their_rights();

@@ -11,9 +11,9 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::thread::{scope, sleep};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use super::office::guide::{Guide, NODES, RECOVERY, assert_none_lost};
+use super::office::guide::{Guide, NODES, RECOVERY, assert_none_lost, await_that};
 use crate::lab::harness::{FinishedCommand, Release, report};
 use crate::lab::timing::lockstep::bad_sectors::locate;
 
@@ -98,17 +98,9 @@ impl Shop {
         })
     }
 
-    fn await_that(what: &str, limit: Duration, holds: impl Fn() -> bool) {
-        let start = Instant::now();
-        while !holds() {
-            assert!(start.elapsed() < limit, "it is not true that {what}");
-            sleep(Duration::from_millis(200));
-        }
-    }
-
     fn await_orders(&self) {
-        Self::await_that("the shop takes orders", RECOVERY, || self.order().is_some());
-        Self::await_that("the steady client gets answers", Duration::from_secs(20), || self.echoes());
+        await_that("the shop takes orders", RECOVERY, || self.order().is_some());
+        await_that("the steady client gets answers", Duration::from_secs(20), || self.echoes());
     }
 
     fn exec(&self, container: &str, command: &str) -> FinishedCommand {
@@ -120,9 +112,7 @@ impl Shop {
         report(&format!("the shop has acknowledged {} orders", saved.len()));
         assert!(!saved.is_empty());
         assert_none_lost(saved, &self.get("192.168.7.83/cgi-bin/orders").exits(0).stdout);
-        Self::await_that("the queue is empty", RECOVERY, || {
-            self.exec("cache", "redis-cli LLEN orders").stdout == "0\n"
-        });
+        await_that("the queue is empty", RECOVERY, || self.exec("cache", "redis-cli LLEN orders").stdout == "0\n");
         assert_none_lost(saved, &self.get("192.168.7.83/receipts/all").exits(0).stdout);
     }
 
@@ -206,8 +196,8 @@ impl Shop {
         self.exec("cache", "touch /tmp/old").exits(0);
         sql("UPDATE t SET n = 2").exits(0);
         assert_ne!(sql("CHECKPOINT").code, 0);
-        Self::await_that("the shop restarts", RECOVERY, || self.exec("cache", "test ! -e /tmp/old").code == 0);
-        Self::await_that("the database writes again", RECOVERY, || sql("CHECKPOINT").code == 0);
+        await_that("the shop restarts", RECOVERY, || self.exec("cache", "test ! -e /tmp/old").code == 0);
+        await_that("the database writes again", RECOVERY, || sql("CHECKPOINT").code == 0);
         self.await_orders();
         assert_eq!(sql("TABLE t").stdout, "2\n");
         self.guide.run("status").exits(2).prints(&format!("disk /dev/vdb on {node}"));

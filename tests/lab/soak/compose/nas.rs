@@ -4,7 +4,7 @@ use std::fs;
 
 use super::Shop;
 use crate::lab::harness::Lab;
-use crate::lab::soak::office::guide::{Guide, NODES, RECOVERY};
+use crate::lab::soak::office::guide::{Guide, NODES, RECOVERY, await_that};
 
 const NAS: &str = "node03";
 const FOR_MACHINES: &str = "fenceDevices:
@@ -64,14 +64,14 @@ fn volumes_of_nfs_and_smb_take_writes_and_their_hang_stops_no_move() {
         lab.sh(NAS, "timeout 600 sh -c 'until test -s /srv/nfs/log -a -s /srv/smb/log; do sleep 5; done'");
     };
     // Even the second attempt of a query can be late. The next run continues there.
-    Shop::await_that("apply ends", 6 * RECOVERY, || guide.run("apply --timeout 18m").code == 0);
+    await_that("apply ends", 6 * RECOVERY, || guide.run("apply --timeout 18m").code == 0);
     await_writes();
 
     let [first, second] = guide.active_and_standby("shop");
     assert_the_kernel_confines_the_container(lab, first);
     lab.run(&["link", NAS, "down", "management"]).exits(0);
     let is_reported = || guide.run("status -v").stdout.split_whitespace().any(|it| it == "NAS");
-    Shop::await_that("status names the NAS", 2 * RECOVERY, is_reported);
+    await_that("status names the NAS", 2 * RECOVERY, is_reported);
     lab.sh(first, &format!("crm_resource --move --resource shop --node {second}"));
     lab.wait_until_within(2 * RECOVERY, second, "systemctl --quiet is-active bricklayer-compose-shop");
     lab.sh(first, "! grep /srv/shop /proc/mounts && ! stonith_admin --history '*' | grep node0");

@@ -18,6 +18,14 @@ pub struct Guide {
     pub spec: &'static str,
 }
 
+pub fn await_that(what: &str, limit: Duration, holds: impl Fn() -> bool) {
+    let start = Instant::now();
+    while !holds() {
+        assert!(start.elapsed() < limit, "it is not true that {what}");
+        sleep(Duration::from_millis(200));
+    }
+}
+
 impl Guide {
     pub fn on_bare_nodes(release: Release, spec: &'static str) -> Self {
         let lab = Lab::up_bare(release, &NODES);
