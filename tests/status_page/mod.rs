@@ -97,9 +97,14 @@ pub fn check_first_screen(page: &mut Browser, word: &str) {
 /// Presses the button of the command, and returns the text that the browser then pastes.
 pub fn copy_command(page: &mut Browser) -> String {
     page.call("Emulation.setFocusEmulationEnabled", &json!({"enabled": true}));
-    let click = "document.querySelector('.command button').click()";
-    page.call("Runtime.evaluate", &json!({"expression": click, "userGesture": true}));
-    wait_for(page, ".command button", "Copied");
+    // The label changes only for a moment, which polling can miss.
+    let click = "new Promise(resolve => {
+        const button = () => document.querySelector('.command button');
+        new MutationObserver(() => resolve(button().textContent)).observe(button(), {childList: true});
+        button().click();
+    })";
+    let label = page.call("Runtime.evaluate", &json!({"expression": click, "userGesture": true, "awaitPromise": true}));
+    assert_eq!(label["result"]["value"], "Copied");
     page.evaluate("document.body.appendChild(document.createElement('textarea')).focus()");
     page.call("Input.dispatchKeyEvent", &json!({"type": "keyDown", "commands": ["paste"]}));
     page.evaluate("document.body.removeChild(document.querySelector('textarea')).value")

@@ -60,6 +60,15 @@ impl Office {
     }
 }
 
+/// Otherwise, each check would remove the label "Copied".
+fn check_button_survives_an_update(page: &mut Browser) {
+    page.evaluate(
+        "document.querySelectorAll('#cluster-office, .command button').forEach(it => it.classList.add('old'))",
+    );
+    wait_for(page, "#cluster-office:not(.old)", "recover");
+    assert_eq!(page.evaluate("document.querySelector('.command button').className"), "old");
+}
+
 #[test]
 #[ignore = "needs Chromium, see CONTRIBUTING.md"]
 fn a_blackout_shows_one_command_and_the_last_known_values() {
@@ -89,6 +98,7 @@ fn a_blackout_shows_one_command_and_the_last_known_values() {
     office.page.open(&format!("http://{}/", office.address));
     wait_for(&mut office.page, "#cluster-office", "are down");
     assert!(copy_command(&mut office.page).starts_with("bricklayer cluster recover"));
+    check_button_survives_an_update(&mut office.page);
     check_layout(&mut office.page, "blackout-list", HOST);
 }
 

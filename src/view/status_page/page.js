@@ -49,7 +49,11 @@ function replaceParts(parts, order) {
   const open = [...main.querySelectorAll("details[open]")].map((fold) => fold.id);
   for (const [id, html] of Object.entries(parts)) {
     const part = document.getElementById(id) ?? main.appendChild(document.createElement("section"));
+    const command = part.querySelector(".command");
     part.outerHTML = html;
+    // The old button can show "Copied", or still wait for the clipboard.
+    const newCommand = document.getElementById(id).querySelector(".command");
+    if (command && command.firstChild.isEqualNode(newCommand?.firstChild)) newCommand.replaceWith(command);
   }
   if (order) main.replaceChildren(...order.map((id) => document.getElementById(id)));
   for (const id of open) document.getElementById(id)?.setAttribute("open", "");
