@@ -164,7 +164,7 @@ impl<H: Host> Node<H> {
             (action, facts.client, facts.mode) == (Some(Action::GoAlone), Phase::Mounted, Mode::Together);
         match if facts.current == Current::Peer { facts.peer_brick } else { facts.brick } {
             Brick::Full if leaves_a_brick => self.notes.set(Note::Diverged),
-            Brick::Up if self.notes.has(Note::Diverged) => self.notes.set(Note::Remount),
+            Brick::Up => self.notes.rename(Note::Diverged, Note::Remount),
             _ => Ok(()),
         }
     }

@@ -51,7 +51,8 @@ pub fn resource_agent(action: &str) -> Result<()> {
         "start" => mount.start(),
         "stop" => mount.stop(),
         "monitor" if mount.is_mounted() && mount.notes().has(Note::Remount) => fail_because(format_args!(
-            "a write may have failed on only one of the full bricks of volume {}",
+            "the disks of volume {} were full and have room again; the service restarts by itself, so that it sees \
+             all its data",
             mount.volume
         )),
         "monitor" => mount.monitor(),
