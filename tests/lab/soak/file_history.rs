@@ -51,8 +51,8 @@ struct Office {
 }
 
 impl Office {
-    fn deploy(release: Release) -> Self {
-        let guide = Guide::on_prepared_nodes(release, "office.yaml");
+    fn deploy() -> Self {
+        let guide = Guide::on_prepared_nodes(Release::Bookworm, "office.yaml");
         let lab = &guide.lab;
         std::fs::write(lab.path(guide.spec), SPEC.replace("LOGIN", &lab.ssh_login("known_hosts"))).unwrap();
         lab.shell("umask 077; echo private >community; echo Long-Secret-1 >password").exits(0);
@@ -156,7 +156,7 @@ impl Office {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn an_earlier_version_comes_back() {
-    let office = Office::deploy(Release::Bookworm);
+    let office = Office::deploy();
     office.with_snapshots_only();
     office.with_backups();
     office.with_faults();

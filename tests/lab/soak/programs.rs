@@ -46,8 +46,8 @@ impl Office {
     }
 
     /// The first spec has a mistake for each program. Only one node has an earlier account, which shifts its free ids.
-    fn deploy(release: Release) -> Self {
-        let lab = Lab::up_bare(release, &NODES);
+    fn deploy() -> Self {
+        let lab = Lab::up_bare(Release::Bookworm, &NODES);
         lab.sh("node02", "useradd --system --user-group --uid 103 ups");
         lab.shell(&format!("umask 077; printf {TOKEN} >token")).exits(0);
         let spec = lab.spec_from(SPEC, &[("autoindex", "autoindx"), ("max_connections", "max_conections")]);
@@ -167,7 +167,7 @@ impl Office {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn programs_are_set_up_changed_and_recovered() {
-    let office = Office::deploy(Release::Bookworm);
+    let office = Office::deploy();
     office.change_files();
     office.update_and_renumber_the_standby();
     office.hang_both_programs();

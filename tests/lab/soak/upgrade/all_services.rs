@@ -5,7 +5,7 @@ use std::fs;
 use std::thread::{scope, sleep};
 use std::time::Duration;
 
-use super::{assert_only_defaults_wait, in_release};
+use super::{assert_only_defaults_wait, release_binary};
 use crate::lab::functional::backups::text_of;
 use crate::lab::harness::inbox::Inbox;
 use crate::lab::harness::{Client, FinishedCommand, Lab, Release, binary, now};
@@ -90,7 +90,7 @@ fn all_kinds_of_services_are_taken_over_under_load_fail_over_and_restore_old_bac
         let words: Vec<&str> = ["admin", program].into_iter().chain(args.split(' ')).chain([spec.as_str()]).collect();
         lab.run_within("1800", &words)
     };
-    let release = |args: &str| run_with(&in_release("target/debug/bricklayer"), args);
+    let release = |args: &str| run_with(&release_binary(), args);
     let current = |args: &str| run_with(&binary(), args);
 
     release("apply --yes --timeout 25m").exits(0);

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use super::in_release;
+use super::apply_with_release;
 use crate::lab::harness::Release;
 use crate::lab::soak::office::guide::{Guide, NODES};
 
@@ -60,8 +60,7 @@ fn containers_of_a_release_restart_once_when_that_is_allowed_and_keep_their_data
     lab.run_for_all("registry").exits(0);
     fs::write(lab.path("app.yaml"), SPEC.replace("LOGIN", &lab.ssh_login("known_hosts"))).unwrap();
     lab.shell("umask 077; echo private >community; echo 'se$cret' >password").exits(0);
-    let release = in_release("target/debug/bricklayer");
-    lab.run_within("900", &["admin", &release, "apply", "--yes", &lab.path("app.yaml")]).exits(0);
+    apply_with_release(lab, &lab.path("app.yaml"));
     lab.run(&["registry", "off"]).exits(0);
     let starts = || {
         let fetch = "podman exec bricklayer-front busybox wget -qO- back/starts";

@@ -12,7 +12,7 @@ use bricklayer::lockstep_program::LAUNCHER;
 use bricklayer::model::{AGENT_VERSION, EMBEDDED_AGENT};
 
 use crate::lab::functional::backups::{BackedUp, SCHEDULED_WITHIN, text_of};
-use crate::lab::harness::{Client, FinishedCommand, Lab, Release, TUNED_SPEC, now};
+use crate::lab::harness::{Client, FinishedCommand, Lab, Release, TUNED_SPEC, binary, now};
 use crate::lab::timing::failover::{MAX_OUTAGE, NODES, SERVICE, STEADY_TIME, VIP, apply_and_assert_recovered};
 use crate::lab::timing::lockstep::cluster::Cluster;
 use crate::lab::timing::lockstep::faults::Fault;
@@ -28,6 +28,15 @@ echo postgres $(pgrep --oldest -x postgres)";
 fn in_release(path: &str) -> String {
     let release = PathBuf::from(std::env::var("BRICKLAYER_RELEASE").expect("`tests/soak/upgrade` sets it"));
     release.join(path).display().to_string()
+}
+
+fn release_binary() -> String {
+    in_release("target/debug/bricklayer")
+}
+
+#[track_caller]
+fn apply_with_release(lab: &Lab, spec: &str) {
+    lab.run_within("900", &["admin", &release_binary(), "apply", "--yes", spec]).exits(0);
 }
 
 /// Asserts that an `apply` without `--allow` has left nothing but new defaults.
@@ -46,7 +55,7 @@ fn take_new_defaults(lab: &Lab, spec: &str) {
 /// Deploys one of its specs with the release, and takes the cluster over with all that is new.
 pub fn deploy_and_upgrade(lab: Lab, name: &str) -> Cluster {
     let spec = lab.spec_from(&in_release(&format!("specs/{name}")), &[]);
-    lab.run(&["admin", &in_release("target/debug/bricklayer"), "apply", "--yes", &spec]).exits(0);
+    apply_with_release(&lab, &spec);
     let cluster = Cluster { lab, spec };
     let client = cluster.start_client();
     assert_only_defaults_wait(&cluster.lab.apply(&cluster.spec));
@@ -62,7 +71,7 @@ fn a_cluster_of_a_release_is_taken_over_under_load_and_restarts_only_when_allowe
     let lab = Lab::up_bare(Release::Bookworm, &NODES);
     lab.add_host_names();
     let spec = lab.spec_from(&in_release(&format!("specs/{TUNED_SPEC}")), &[]);
-    lab.run(&["admin", &in_release("target/debug/bricklayer"), "apply", "--yes", &spec]).exits(0);
+    apply_with_release(&lab, &spec);
     lab.wait_for_service_on("node01", SERVICE);
 
     let processes = || NODES.map(|node| lab.sh(node, PROCESSES));
@@ -106,7 +115,7 @@ fn a_cluster_of_a_release_is_taken_over_under_load_and_restarts_only_when_allowe
 fn an_image_of_a_release_is_taken_over_under_load_and_then_compares_little_after_a_blackout() {
     let lab = Lab::up(&NODES);
     let spec = lab.spec_from(&in_release(&format!("specs/{IMAGE_SPEC}")), &[]);
-    lab.run(&["admin", &in_release("target/debug/bricklayer"), "apply", "--yes", &spec]).exits(0);
+    apply_with_release(&lab, &spec);
     let cluster = Cluster { lab, spec };
     let (lab, client) = (&cluster.lab, cluster.start_client());
     assert_only_defaults_wait(&lab.apply(&cluster.spec));
@@ -134,7 +143,7 @@ fn an_image_of_a_release_is_taken_over_under_load_and_then_compares_little_after
 fn a_daemon_of_a_release_resyncs_with_a_new_one_in_both_directions() {
     let lab = Lab::up(&NODES);
     let spec = lab.spec_from(&in_release(&format!("specs/{}", Cluster::SPEC)), &[]);
-    lab.run(&["admin", &in_release("target/debug/bricklayer"), "apply", "--yes", &spec]).exits(0);
+    apply_with_release(&lab, &spec);
     for (name, contents) in [("lockstep", LAUNCHER.as_bytes()), ("bricklayer-agent", EMBEDDED_AGENT)] {
         let file = PathBuf::from(lab.path(name));
         std::fs::write(&file, contents).expect("the lab has a folder");
@@ -155,7 +164,7 @@ fn a_daemon_of_a_release_resyncs_with_a_new_one_in_both_directions() {
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn the_backups_of_a_release_restore_the_times_before_and_after_its_own_restore() {
     let cluster = BackedUp::boot(Release::Bookworm, "ssh");
-    let (lab, program) = (&cluster.lab, in_release("target/debug/bricklayer"));
+    let lab = &cluster.lab;
     let files =
         format!("files: {{volume: shared, password: {{file: ./password}}, repository: {}}}", cluster.repository);
     for (section, entry) in [
@@ -165,7 +174,8 @@ fn the_backups_of_a_release_restore_the_times_before_and_after_its_own_restore()
     ] {
         cluster.edit(&format!("\n{section}:\n"), &format!("\n{section}:\n  {entry}\n"));
     }
-    let release = |args: &str| _ = lab.run(&[&["admin", &program], &cluster.words(args)[..]].concat()).exits(0);
+    lab.install(release_binary());
+    let release = |args: &str| _ = cluster.run(args).exits(0);
     let insert = |number| {
         cluster.insert(number);
         text_of(now())
@@ -179,6 +189,7 @@ fn the_backups_of_a_release_restore_the_times_before_and_after_its_own_restore()
     release("backup run nightly");
     let last = insert(3);
 
+    lab.install(binary());
     let processes = NODES.map(|node| lab.sh(node, PROCESSES));
     cluster.run("backup list").exits(0);
     assert_only_defaults_wait(&cluster.run("apply --yes"));
