@@ -20,9 +20,9 @@ pub fn run_hint(cluster: &Cluster, node: &str, status: &str, word: &str) {
 }
 
 #[track_caller]
-fn await_remapping(cluster: &Cluster) {
+fn await_remapping(cluster: &Cluster, nodes: &[&str]) {
     let is_mended = |node: &&str| cluster.lab.run(&["sectors", node, "list"]).stdout.is_empty();
-    wait_for("all bad sectors are rewritten", || NODES.iter().all(is_mended));
+    wait_for("all bad sectors are rewritten", || nodes.iter().all(is_mended));
 }
 
 #[test]
@@ -72,13 +72,13 @@ fn unreadable_sectors_come_from_a_current_replica_and_from_a_stale_one_only_on_r
     let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
     let (target, client) = (Target::create(&cluster), cluster.start_client());
     assert!(target.damage(active, "unreadable", 3) && target.is_intact(active));
-    await_remapping(&cluster);
+    await_remapping(&cluster, &NODES);
     await_status(&cluster, 0, &format!("disk /dev/vdb on {active} could not read a sector"));
 
     // Only a comparison reads the disk of the standby.
     assert!(target.damage(active, "unreadable", 0) && target.damage(standby, "unreadable", 1));
     lab.bricklayer(&["volume", "verify", "data00", &cluster.spec]).exits(0).prints("could not read some blocks");
-    await_remapping(&cluster);
+    await_remapping(&cluster, &NODES);
 
     Fault::BrickDies.cause(lab, standby);
     cluster.wait_for_record(active, active);
@@ -97,7 +97,8 @@ fn unreadable_sectors_come_from_a_current_replica_and_from_a_stale_one_only_on_r
     assert!(target.is_intact(active));
     // The resync has copied only the changed blocks, so nothing has met the bad sector of the standby yet.
     lab.bricklayer(&["volume", "verify", "data00", &cluster.spec]).exits(0).prints("could not read some blocks");
-    await_remapping(&cluster);
+    // The active node keeps its bad sector for a later rescue.
+    await_remapping(&cluster, &[standby]);
     cluster.assert_undisturbed(client);
 }
 

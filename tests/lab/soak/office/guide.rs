@@ -99,7 +99,8 @@ impl Guide {
 
     pub fn active_and_standby(&self, service: &str) -> [&'static str; 2] {
         let [first, second] = NODES;
-        if self.lab.owner(first, service).expect("the service runs") == first { NODES } else { [second, first] }
+        let owner = NODES.iter().find_map(|node| self.lab.owner(node, service)).expect("the service runs");
+        if owner == first { NODES } else { [second, first] }
     }
 
     /// Moves the service, and pulls the plug of each node while it is active. `write` stores a number durably, or fails.

@@ -94,6 +94,10 @@ fn all_kinds_of_services_are_taken_over_under_load_fail_over_and_restore_old_bac
     let current = |args: &str| run_with(&binary(), args);
 
     release("apply --yes --timeout 25m").exits(0);
+    // A service starts on the node whose replica is ready first.
+    for service in SERVICES.into_iter().filter(|it| lab.owner("node01", it).as_deref() != Some("node01")) {
+        release(&format!("service relocate {service} --to node01")).exits(0);
+    }
     fs::write(lab.path("save"), SAVE).unwrap();
     lab.copy("node01", lab.path("save").as_ref(), "/root");
     lab.sh("node01", "install -D /root/save /srv/web/data/cgi-bin/save && sync -f /srv/web");

@@ -36,7 +36,7 @@ fn release_binary() -> String {
 
 #[track_caller]
 fn apply_with_release(lab: &Lab, spec: &str) {
-    lab.run_within("900", &["admin", &release_binary(), "apply", "--yes", spec]).exits(0);
+    lab.run(&["admin", &release_binary(), "apply", "--yes", spec]).exits(0);
 }
 
 /// Asserts that an `apply` without `--allow` has left nothing but new defaults.

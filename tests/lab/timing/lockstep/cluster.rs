@@ -11,7 +11,8 @@ use crate::lab::timing::failover::{NODES, SERVICE, STEADY_TIME, VIP};
 pub const WITHOUT_LOCKSTEP: (&str, &str) = ("    replica: 2\n", "    replica: 2\n    lockstep: false\n");
 /// Fencing, a boot, and a resync that compares all files.
 const RECOVERS_WITHIN: Duration = Duration::from_secs(420);
-const IS_RESYNCED: &str = "[ $(cibadmin -Q | grep -c ',both,[0-9]*,up,start,false,false,false') = 2 ]";
+const IS_RESYNCED: &str =
+    "[ $(cibadmin -Q | grep -c 'lockstep-data00\".*,both,[0-9]*,up,start,false,false,false') = 2 ]";
 
 /// Makes the client's own session create, fill and drop tables. A resync must cope with new names, and with files that
 /// were opened while one brick was away.
