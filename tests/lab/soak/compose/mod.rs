@@ -218,11 +218,16 @@ fn run_all(release: Release, storage: &str) {
         lab.sh(node, UFW);
     }
     guide.run("apply").exits(0);
+    if !has_snapshots {
+        // Otherwise, the first scheduled backup would stop the shop during the checks below.
+        guide.run("backup run nightly-shop").exits(0);
+    }
     shop.await_orders();
     let [active, _] = guide.active_and_standby("shop");
     let starts = || lab.sh(active, "podman inspect --format '{{.State.StartedAt}}' $(podman ps --quiet) | sort");
     let before = starts();
     guide.run("backup run nightly-shop").exits(0);
+    shop.await_orders();
     assert_eq!(starts() == before, has_snapshots, "a backup stops the containers only without snapshots");
     shop.check_isolation();
     let mut saved = shop.order_during(|| {
