@@ -31,6 +31,9 @@ fallocate -l 16G large; cat /dev/zero >rest
 systemd-run -d sh -c 'while sleep 0.2; do mktemp -p .; cat /dev/zero >>rest; done 2>/dev/null'
 ! touch /var/log/new";
 
+/// The supervisor does this only once a minute, and `status` trusts a recent pass.
+const REHEARSE: &str = "/usr/local/lib/bricklayer/rehearse run";
+
 fn blackout(lab: &Lab) {
     lab.run(&["cut", NODES[0], NODES[1]]).exits(0);
     lab.run(&["boot", NODES[0], NODES[1]]).exits(0);
@@ -108,10 +111,13 @@ fn a_new_brick_on_an_ordinary_mount_keeps_a_synced_rename_and_glusterd_its_files
 fn a_node_with_a_full_root_disk_is_reported_and_takes_over_the_database() {
     let cluster = TunedCluster::with_arbiter(Release::Bookworm);
     let lab = &cluster.lab;
+    // The first rehearsal creates the log of its client.
+    lab.sh("node02", REHEARSE);
     lab.run_within("600", &["in", "node02", "sh", "-c", FILL]).exits(0);
     // Unlike the lab, Debian 12 has `/tmp` on the root disk.
     lab.sh("node02", "mount --bind /var/tmp /tmp");
-    cluster.run("status -v").exits(2).prints("cannot fail over to node02").prints("tmpfs");
+    lab.sh("node02", REHEARSE);
+    cluster.run("status -v").exits(2).prints("cannot fail over to node02").prints("/tmp: No space left");
     lab.sh("node02", "umount -l /tmp");
     cluster.run("status -v").exits(2).prints("/ on node02 is full").prints("can fail over to node02");
 
