@@ -27,15 +27,17 @@ pub fn write_spec(guide: &Guide, inbox: &Inbox<'_>) {
     guide.run("init --template mediawiki --template postgresql --template backups --template mail").exits(0);
     guide.run("apply").exits(1).prints("office.yaml:");
     let text = fs::read_to_string(lab.path(guide.spec)).unwrap();
-    let (fencing, mail) = (text.find("fenceDevices:").unwrap(), text.find("notify:").unwrap());
-    let fencing = &text[fencing..=fencing + text[fencing..].find("\n\n").unwrap()];
+    // This version offers the choices in comments. Release 0.3.0 writes an incomplete section.
+    let fencing = text.find("# Choose how a lost server").or_else(|| text.find("fenceDevices:")).unwrap();
+    guide.edit(text[fencing..].split_inclusive("\n\n").next().unwrap(), "");
     let pdu = "fenceDevices:\n  pdu:\n    agent: fence_apc_snmp\n    options: {ip: 10.9.0.100}\n    \
                secrets: {community: {file: ./pdu.community}}\n    plugs: {node01: \"1\", node02: \"2\"}\n";
-    guide.edit(fencing, pdu);
+    guide.edit("\naccounts:", &format!("\n{pdu}accounts:"));
     lab.shell("umask 077; echo private >pdu.community").exits(0);
+    let text = fs::read_to_string(lab.path(guide.spec)).unwrap();
     let is_own = |line: &&str| !line.starts_with("            /") && !line.starts_with(&" ".repeat(14));
     assert!(text.lines().filter(is_own).count() <= 60, "{text}");
-    guide.edit(&text[mail..], &inbox.section);
+    guide.edit(&text[text.find("notify:").unwrap()..], &inbox.section);
     guide.edit("{directory: /mnt/nas}", lab.run(&["repository", "ssh"]).exits(0).stdout.trim());
 }
 
