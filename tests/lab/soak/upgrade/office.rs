@@ -9,6 +9,13 @@ use crate::lab::soak::office::whole::{assert_keeps_writes, smb, write_spec};
 const SERVICES: [&str; 3] = ["files", "wiki", "db"];
 const MAKES_FOLDER: &str = "ExecStartPre=install -d -o www-data -m 750 /srv/wiki/data\n";
 
+/// The wiki has created its search index with `MyISAM`, because the release does not enforce `InnoDB`.
+fn convert_tables(guide: &Guide) {
+    let convert = "/usr/local/lib/bricklayer/mariadb-wiki wiki convert";
+    guide.run("status").exits(2).prints("wiki.searchindex (MyISAM)").prints(convert);
+    guide.lab.sh(guide.active_and_standby("wiki")[0], convert);
+}
+
 fn sync_uploads(guide: &Guide) {
     guide.edit(MAKES_FOLDER, &format!("{MAKES_FOLDER}                ExecStartPre=chattr +S /srv/wiki/data\n"));
     guide.run("apply --allow disruptive").exits(0);
@@ -38,11 +45,12 @@ fn the_upgrade_steps_take_an_office_to_this_version_with_all_its_data() {
     guide.run("backup run nightly").exits(0);
     smb(guide, "del offer").exits(0);
 
-    let steps: [&dyn Fn(); 6] = [
+    let steps: [&dyn Fn(); 7] = [
         &|| guide.lab.install(binary()),
         &|| _ = guide.run("validate").exits(0),
         &|| assert_only_defaults_wait(&guide.run("apply")),
         &|| _ = guide.run("apply --allow disruptive").exits(0),
+        &|| convert_tables(guide),
         &|| sync_uploads(guide),
         &|| restart_on_the_new_images(guide),
     ];
