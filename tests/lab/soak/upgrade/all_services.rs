@@ -15,8 +15,11 @@ use crate::lab::timing::failover::{NODES, STEADY_TIME, VIP};
 const SPEC: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/lab/soak/upgrade/all-services.yaml");
 const SERVICES: [&str; 5] = ["service01", "maria", "files", "exports", "web"];
 const BACKUPS: [&str; 3] = ["rows", "tables", "shares"];
+/// Leaves out the client that a rehearsal starts each minute.
 const PROCESSES: &str = "\
-for name in glusterd glusterfsd glusterfs corosync pacemakerd; do echo $name $(pgrep -x $name); done
+for name in glusterd glusterfsd glusterfs corosync pacemakerd; do
+  echo $name $(pgrep -ax $name | grep -v bricklayer-rehearsal | cut -d ' ' -f 1)
+done
 for name in postgres mariadbd smbd ganesha.nfsd httpd nginx; do echo $name $(pgrep --oldest -x $name); done";
 const SAVE: &str = "#!/bin/sh\necho $QUERY_STRING >>/data/log && sync /data/log /data && printf '\\r\\nsaved'\n";
 /// Only ends a hang.
