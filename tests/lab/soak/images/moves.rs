@@ -54,7 +54,7 @@ fn files_move_in_and_out_under_load_despite_a_killed_run_and_a_power_cut() {
     // A copy that has failed may have left files without their contents, so the next one must not trust its listing.
     lab.sh("node01", &format!("{START_COPY} && {KILL_RSYNC} && test -e /glvol00/brick/.bricklayer-image/listing-in"));
     cluster.wait_until("node01", "systemctl is-active bricklayer-image-data00 | grep -x inactive");
-    lab.sh("node01", r#"head -n 1 /glvol00/brick/.bricklayer-image/disk | grep '"claim": "job .*"needs_check": true'"#);
+    lab.sh("node01", r#"head -n 1 /glvol00/brick/.bricklayer-image/disk | grep '"claim":"job .*"needs_check":true'"#);
     start_copy();
     lab.sh("node01", "systemctl kill --signal=KILL bricklayer-image-data00");
     cluster.wait_until("node01", "systemctl is-active bricklayer-image-data00 | grep -x inactive");
