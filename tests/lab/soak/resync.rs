@@ -51,7 +51,8 @@ fn a_checkpoint_outlasts_the_daemon_and_the_other_node_but_no_step_of_the_clock(
 fn a_full_comparison_continues_after_a_power_cut_of_the_stale_node() {
     let cluster = Cluster::deploy();
     let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
-    lab.sh(active, "mkdir /gldata00/sparse && cd /gldata00/sparse && seq 150 | xargs truncate -s 150M && sleep 3");
+    // The comparison skips holes, but asks the other brick about each 16 MiB. So only huge files keep it busy.
+    lab.sh(active, "mkdir /gldata00/sparse && cd /gldata00/sparse && seq 150 | xargs truncate -s 32G && sleep 3");
     Fault::PowerCut.cause(lab, standby);
     Fault::ClockIsSet.cause(lab, active);
     let compared = format!("read -r _ _ id <{VOLATILE}/checkpoint && grep -h \"^$id \" {VOLATILE}/compared.*-?");
