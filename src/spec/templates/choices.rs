@@ -69,8 +69,8 @@ pub(super) fn adapt(
     if let Some(size) = surroundings.size.or_else(|| sizes.min()) {
         text = text.replace("storage: 1GiB", &format!("storage: {size}"));
     }
-    // Without `tls`, a database has no certificate.
-    if root.get("tls").is_none_or(|tls| tls.is_text("false")) {
+    // Without TLS, a database has no certificate.
+    if root.get("tls").is_some_and(|tls| tls.is_text("false")) {
         text = text.replace("hostssl", "host");
     }
     let text = with_addresses(&with_accounts(&with_ports(text, root), root), root, &words, surroundings);

@@ -50,6 +50,15 @@ fn a_second_database_gets_its_own_name_address_port_and_password() {
 }
 
 #[test]
+fn a_database_requires_tls_from_its_clients_unless_tls_is_off() {
+    for (line, kind) in [("", "hostssl"), ("tls: true\n", "hostssl"), ("tls: false\n", "host")] {
+        let text = with(&(simulated_nodes("c") + line), &["postgresql"]);
+        assert!(text.contains(&format!("access: [{kind} all")), "{text}");
+        valid(&text);
+    }
+}
+
+#[test]
 fn a_database_avoids_the_port_of_a_container() {
     let start = with(&simulated_nodes("c"), &["container"]).replace("\"80:80\"", "\"80:80\", \"5432:5432\"");
     assert!(with(&start, &["postgresql"]).contains("port: 5433"));
