@@ -76,15 +76,16 @@ pub fn require_volume(volume: &str) -> Result<()> {
 pub fn mount_brick(volume: &str) -> Result<()> {
     let Some(graph) = read_graph(volume).unless(NO_SUCH_PATH)? else { return Ok(()) };
     let Some(brick) = graph.clients().find(|it| is_own(volume, it)).or(graph.clients().next()) else { return Ok(()) };
-    // A real client copies its graph to that folder, whatever `TMPDIR` says.
-    let mut file = tempfile::Builder::new().prefix("bricklayer-rehearsal").tempfile_in("/tmp").at("/tmp")?;
-    file.write_all(Graph(vec![brick.clone()]).to_string().as_bytes()).at("/tmp")?;
-    let mount_point = Path::new(FOLDER).join("brick");
+    let graph = Graph(vec![brick.clone()]).to_string();
+    // A real client copies its graph to that folder, whatever `TMPDIR` says. A file without a name cannot stay behind.
+    tempfile::tempfile_in("/tmp").and_then(|mut it| it.write_all(graph.as_bytes())).at("/tmp")?;
+    let [file, mount_point] = ["brick.vol", "brick"].map(|it| Path::new(FOLDER).join(it));
     files::make_folder(&mount_point)?;
+    files::write(&file, graph)?;
     // The client and its mount end with these namespaces, however this ends.
     let mut mount = command!("unshare", "--pid", "--kill-child", "--mount-proc", "--propagation=slave");
     mount.args(["sh", "-c", MOUNT, "sh", &format!("ro,log-level=ERROR,log-file={LOG}")]);
-    let output = mount.args([file.path(), &mount_point]).finish(Some(LIMIT));
+    let output = mount.args([file, mount_point]).finish(Some(LIMIT));
     let log = files::read_text(LOG);
     // The file stays, because a full disk would not take a new one.
     _ = files::write(LOG, "");
