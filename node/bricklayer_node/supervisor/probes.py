@@ -153,6 +153,9 @@ def probe_all(resources: Sequence[str]) -> list[str]:
         reader, writer = os.pipe()
         if not os.fork():
             try:
+                # If this child hangs, the caller must still reach the end of the output.
+                for stream in (1, 2):
+                    os.dup2(os.open(os.devnull, os.O_WRONLY), stream)
                 os.write(writer, probe(check).encode(errors="replace"))
             finally:
                 os._exit(0)
