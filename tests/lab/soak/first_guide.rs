@@ -22,7 +22,7 @@ fn adapted(lab: &Lab, command: &str) -> String {
 fn the_guide_leads_to_an_application_with_https_and_through_a_rollback() {
     let lab = &Lab::up_bare(Release::Trixie, &NODES);
     lab.run_for_all("registry").exits(0);
-    lab.init("db.yaml").exits(0).prints("node02: 192.168.8.12, debian 13, 1 GiB free on /glvol00");
+    lab.init("db.yaml").exits(0).prints("node02: 192.168.8.12, debian 13, 5 GiB free on /glvol00");
     deploy_and_test_fencing(lab);
     let (lost, other) = pull_the_plug(lab);
     lab.run(&["plug", &lost]).exits(0);

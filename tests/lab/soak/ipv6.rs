@@ -34,7 +34,7 @@ fn boot(release: Release) -> Lab {
 fn assert_deploys_and_fails_over(lab: &Lab, spec: &str) {
     lab.apply(spec).exits(0);
     lab.bricklayer(&["plan", spec]).exits(0).prints("up to date");
-    lab.bricklayer(&["status", "-v", spec]).exits(0).prints("healthy").prints("lockstep");
+    lab.bricklayer(&["status", "-v", spec]).exits(0).prints("healthy").prints("REPLICA VOLUME CURRENT");
     lab.assert_all_resources_run();
     let active = lab.owner("node01", SERVICE).expect("the service runs");
     let other = if active == NODES[0] { NODES[1] } else { NODES[0] };

@@ -49,9 +49,9 @@ fn power_cuts_of_the_active_node() {
         let standby = NODES.into_iter().find(|node| *node != active).unwrap();
         let (began, start) = (now(), Instant::now());
         lab.run(&["cut", &active]).exits(0);
+        lab.wait_until_within(RECOVERY, standby, &format!("! {BOTH_ARE_CURRENT}"));
         lab.wait_for_service_on(standby, "db");
         let moved = now();
-        lab.wait_until_within(RECOVERY, standby, &format!("! {BOTH_ARE_CURRENT}"));
         lab.wait_until_within(RECOVERY, standby, BOTH_ARE_CURRENT);
         let resynced = start.elapsed();
         lab.apply(&spec).exits(0);
