@@ -5,7 +5,7 @@ use std::fs;
 use std::thread::{scope, sleep};
 use std::time::Duration;
 
-use super::{assert_only_defaults_wait, release_binary};
+use super::{assert_only_defaults_wait, deploy_several_volumes, release_binary};
 use crate::lab::functional::backups::text_of;
 use crate::lab::harness::inbox::Inbox;
 use crate::lab::harness::{Client, FinishedCommand, Lab, Release, binary, now};
@@ -96,7 +96,7 @@ fn all_kinds_of_services_are_taken_over_under_load_fail_over_and_restore_old_bac
     let release = |args: &str| run_with(&release_binary(), args);
     let current = |args: &str| run_with(&binary(), args);
 
-    release("apply --yes --timeout 25m").exits(0);
+    deploy_several_volumes(|| release("apply --yes --timeout 25m"));
     // A service starts on the node whose replica is ready first.
     for service in SERVICES.into_iter().filter(|it| lab.owner("node01", it).as_deref() != Some("node01")) {
         release(&format!("service relocate {service} --to node01")).exits(0);

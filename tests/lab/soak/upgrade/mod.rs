@@ -39,6 +39,16 @@ fn apply_with_release(lab: &Lab, spec: &str) {
     lab.run(&["admin", &release_binary(), "apply", "--yes", spec]).exits(0);
 }
 
+/// With TLS and several volumes, the release sometimes cannot mount a new volume. Its hint says to apply again.
+#[track_caller]
+fn deploy_several_volumes(apply: impl Fn() -> FinishedCommand) {
+    let first = apply();
+    if first.code != 0 {
+        first.exits(3).prints("cannot be mounted");
+        apply().exits(0);
+    }
+}
+
 /// Asserts that an `apply` without `--allow` has left nothing but new defaults.
 #[track_caller]
 fn assert_only_defaults_wait(apply: &FinishedCommand) {

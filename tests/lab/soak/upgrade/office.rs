@@ -1,6 +1,6 @@
 //! Builds an office from the templates of a release, and follows the upgrade steps of the changelog that apply to it.
 
-use super::{assert_only_defaults_wait, release_binary};
+use super::{assert_only_defaults_wait, deploy_several_volumes, release_binary};
 use crate::lab::harness::inbox::Inbox;
 use crate::lab::harness::{Release, binary};
 use crate::lab::soak::office::guide::Guide;
@@ -39,7 +39,7 @@ fn the_upgrade_steps_take_an_office_to_this_version_with_all_its_data() {
     let guide = &Guide::on_bare_nodes(Release::Bookworm, "office.yaml");
     guide.lab.install(release_binary());
     write_spec(guide, &Inbox::open(&guide.lab));
-    guide.run("apply").exits(0);
+    deploy_several_volumes(|| guide.run("apply"));
     guide.lab.shell("echo 42 EUR >offer").exits(0);
     smb(guide, "put offer").exits(0);
     guide.run("backup run nightly").exits(0);
