@@ -66,6 +66,11 @@ impl FinishedCommand {
         self
     }
 
+    /// The standard output on one line, because a message can wrap at any space.
+    pub fn unwrapped_stdout(&self) -> String {
+        self.stdout.split_whitespace().collect::<Vec<_>>().join(" ")
+    }
+
     /// Asserts that the output contains `words`, ignoring line breaks.
     #[track_caller]
     pub fn prints(&self, words: &str) -> &Self {

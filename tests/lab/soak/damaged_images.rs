@@ -47,7 +47,7 @@ fn status_shows_a_damaged_block_on_either_node_and_the_daemon_restores_it() {
         wait_for("status shows the damage", || {
             damage(&cluster, node, place, source);
             let status = lab.bricklayer(&["status", &cluster.spec]);
-            let text = status.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
+            let text = status.unwrapped_stdout();
             let shows = text.contains(&format!("the {name} of the image on volume data00 is damaged on {node}"));
             assert!(!shows || (status.code == 2 && !text.contains("can fail over")), "{text}");
             shows

@@ -33,7 +33,7 @@ while True:
 fn wait_for_status(cluster: &Cluster, code: i32, words: &str) {
     wait_for(&format!("status exits with {code} and prints `{words}`"), || {
         let status = cluster.lab.bricklayer(&["status", "-v", &cluster.spec]);
-        status.code == code && status.stdout.split_whitespace().collect::<Vec<_>>().join(" ").contains(words)
+        status.code == code && status.unwrapped_stdout().contains(words)
     });
 }
 

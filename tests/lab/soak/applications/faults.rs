@@ -113,8 +113,7 @@ impl Office {
         let damage = "truncate -s 100 /etc/bricklayer/tls/proxy.pem; systemctl reload bricklayer-proxy";
         self.guide.lab.sh(self.active(), damage);
         await_that("it is reported", RECOVERY, || {
-            let status = self.guide.run("status -v").stdout;
-            status.split_whitespace().collect::<Vec<_>>().join(" ").contains("apply` issues a new one")
+            self.guide.run("status -v").unwrapped_stdout().contains("apply` issues a new one")
         });
         self.guide.run("apply").exits(0);
         self.await_pages();

@@ -101,8 +101,7 @@ impl Shop {
         let (guide, lab) = (&self.guide, &self.guide.lab);
         let [first, second] = guide.active_and_standby("shop");
         let signal = |name| lab.sh(first, &format!("systemctl kill -s {name} nas"));
-        let is_reported =
-            |text| guide.run("status").stdout.split_whitespace().collect::<Vec<_>>().join(" ").contains(text);
+        let is_reported = |text| guide.run("status").unwrapped_stdout().contains(text);
         signal("STOP");
         await_that("status names the NAS", RECOVERY, || is_reported("waits for the NAS /mnt/nas/export"));
         guide.run("plan").prints("the NAS at /mnt/nas/export does not answer");

@@ -81,7 +81,7 @@ pub fn await_status(cluster: &Cluster, code: i32, part: &str) -> String {
     let start = Instant::now();
     loop {
         let status = cluster.lab.bricklayer(&["status", "-v", &cluster.spec]);
-        let text = status.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
+        let text = status.unwrapped_stdout();
         if status.code == code && text.contains(part) {
             return text;
         }
