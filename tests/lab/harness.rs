@@ -30,6 +30,7 @@ pub use commands::{FinishedCommand, JsonPlan, Running, now, report};
 use commands::{run_command, stdout_of};
 pub use database_writer::{Client, Log};
 pub use failover_phases::Phases;
+pub use guide::code_blocks;
 pub use seed::{random_number, seed};
 
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/lab/lab");

@@ -13,7 +13,7 @@ const SECRETS: [(&str, &str); 2] =
     [("the password of the controllers", "secret"), ("the SNMP community of the power switch", "private")];
 
 /// Each code block of `text`: the line before it, its language, and its contents.
-fn blocks(text: &str) -> impl Iterator<Item = (&str, &str, &str)> {
+pub fn code_blocks(text: &str) -> impl Iterator<Item = (&str, &str, &str)> {
     let parts = text.split("```");
     parts.clone().zip(parts.skip(1)).step_by(2).filter_map(|(before, block)| {
         let (language, contents) = block.split_once('\n')?;
@@ -47,7 +47,7 @@ impl Lab {
         let nodes = self.nodes.iter().map(String::as_str);
         self.run(&std::iter::once("ipmi").chain(nodes).collect::<Vec<_>>()).exits(0);
         self.run(&["pdu"]).exits(0);
-        let (.., spec) = blocks(PAGE).find(|(_, language, _)| *language == "yaml").expect("the page has a spec");
+        let (.., spec) = code_blocks(PAGE).find(|(_, language, _)| *language == "yaml").expect("the page has a spec");
         let mut spec = spec.replace("{user: root}", &self.ssh_login("known_hosts"));
         for (from, to) in SPEC_EDITS {
             let is_marked = spec.lines().filter(|line| line.contains(from)).all(|line| line.contains(" # "));
@@ -69,7 +69,7 @@ impl Lab {
     /// The commands in these steps of the guide, with the lab's secrets, and what the page shows for each.
     pub fn guide_commands(steps: RangeInclusive<usize>) -> Vec<(String, String)> {
         let sections: Vec<&str> = PAGE.split("\n## ").collect();
-        let commands = sections[steps].iter().flat_map(|section| blocks(section)).flat_map(commands_of);
+        let commands = sections[steps].iter().flat_map(|section| code_blocks(section)).flat_map(commands_of);
         let adapt = |command: String| SECRETS.iter().fold(command, |text, (from, to)| text.replace(from, to));
         commands.map(|(command, shown)| (adapt(command), shown)).collect()
     }

@@ -3,6 +3,7 @@
 use std::thread::sleep;
 
 use super::power::TunedCluster;
+use super::rehearsal::REHEARSE;
 use crate::lab::harness::{Client, Lab, Release};
 use crate::lab::timing::failover::{NODES, SERVICE, STEADY_TIME, VIP};
 
@@ -30,9 +31,6 @@ seq 2000000 | xargs sh -c 'touch \"$@\" || exit 255' sh 2>/dev/null
 fallocate -l 16G large; cat /dev/zero >rest
 systemd-run -d sh -c 'while sleep 0.2; do mktemp -p .; cat /dev/zero >>rest; done 2>/dev/null'
 ! touch /var/log/new";
-
-/// The supervisor does this only once a minute, and `status` trusts a recent pass.
-const REHEARSE: &str = "/usr/local/lib/bricklayer/rehearse run";
 
 fn blackout(lab: &Lab) {
     lab.run(&["cut", NODES[0], NODES[1]]).exits(0);

@@ -4,6 +4,8 @@ use crate::lab::timing::lockstep::bad_sectors::await_status;
 use crate::lab::timing::lockstep::faults::Fault;
 use crate::lab::timing::lockstep::with_image::deploy_with_image;
 
+/// The supervisor does this only once a minute, and `status` trusts a recent pass.
+pub const REHEARSE: &str = "/usr/local/lib/bricklayer/rehearse run";
 const CHAIN: &str = "nft add table inet test; nft 'add chain inet test in { type filter hook input priority 0; }'";
 
 /// The fault, its repair, and a part of the message.
@@ -53,7 +55,7 @@ fn status_names_each_thing_that_a_start_on_the_standby_lacks() {
         lab.sh(standby, &fault);
         // One fault waits for the supervisor.
         if !fault.contains("/tmp/full") {
-            lab.try_sh(standby, "/usr/local/lib/bricklayer/rehearse run");
+            lab.try_sh(standby, REHEARSE);
         }
         assert!(!await_status(&cluster, 2, message).contains(&ready), "after {fault}");
         lab.sh(standby, &repair);

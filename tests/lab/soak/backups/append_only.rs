@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use crate::docs::page;
 use crate::lab::functional::backups::{BackedUp, NODES, text_of};
-use crate::lab::harness::now;
+use crate::lab::harness::{code_blocks, now};
 
 /// The first block of code in that language in the section of the manual.
 fn from_manual(language: &str) -> String {
     let manual = page("docs/backups.md");
     let (_, section) = manual.split_once("### A repository that the nodes cannot erase").unwrap();
-    section.split_once(&format!("```{language}\n")).unwrap().1.split_once("```").unwrap().0.to_owned()
+    code_blocks(section).find(|(_, it, _)| *it == language).unwrap().2.to_owned()
 }
 
 #[test]

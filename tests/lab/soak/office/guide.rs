@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::thread::{scope, sleep};
 use std::time::{Duration, Instant};
 
-use crate::lab::harness::{FinishedCommand, Lab, Release, report};
+use crate::lab::harness::{FinishedCommand, Lab, Release, code_blocks, report};
 
 pub const NODES: [&str; 2] = ["node01", "node02"];
 /// Only ends a hang.
@@ -43,10 +43,8 @@ impl Guide {
 
     /// Runs each block of commands on the admin host, or on node03 if its comment says that it is for a client.
     pub fn follow(&self, page: &str) {
-        let parts: Vec<&str> = page.split("```").collect();
-        for [before, block] in parts.as_chunks().0 {
-            let Some(commands) = block.strip_prefix("sh\n") else { continue };
-            if before.trim_end().ends_with("for a client -->") {
+        for (before, _, commands) in code_blocks(page).filter(|(_, language, _)| *language == "sh") {
+            if before.ends_with("for a client -->") {
                 self.lab.sh("node03", &format!("set -e\n{commands}"));
             } else {
                 self.lab.shell(commands).exits(0);
