@@ -23,7 +23,7 @@ fn change_image_and_variables(guide: &Guide) {
     guide.edit(":/elsewhere", ":/data");
     guide.edit("TZ: UTC", &format!("TEXT: {}", serde_json::json!(TEXT)));
     fs::write(guide.lab.path("admin.password"), format!("{SECRET}\r\n")).unwrap();
-    guide.run("plan").prints("site: environment ADMIN_PASSWORD");
+    guide.run("plan").exits(2).prints("site: environment ADMIN_PASSWORD");
     guide.run("apply").exits(3).prints("is interrupted on");
     guide.edit("1.38", "1.39");
     guide.run("apply --allow disruptive").exits(0);
