@@ -22,6 +22,7 @@ root_create() {
     [[ " ${SYSTEM_DIRS[*]} " == *" $entry "* ]] || overlay_hide "$upper/$entry"
   done < <(find / -mindepth 1 -maxdepth 1 -printf '%f\n')
   overlay_empty "$upper" "${EMPTY_DIRS[@]}"
+  install -d "$upper/usr/local/bin"
 }
 
 # Prepares the upper layer before the overlay is mounted: a character device 0:0 hides a file of the lower layer, an

@@ -80,7 +80,7 @@ impl Application {
     /// Runs `script` in place of one command of restic, until the node reboots or `unwrap_restic` is called.
     fn wrap_restic(&self, command: &str, script: &str) {
         let text = format!("#!/bin/sh\ncase \"$*\" in \"{command} \"*) {script} ;; esac\nexec /usr/bin/restic \"$@\"");
-        let mount = "mkdir -p /usr/local/bin && mount -t tmpfs wrapper /usr/local/bin";
+        let mount = "mount -t tmpfs wrapper /usr/local/bin";
         self.sh(&format!("{mount} && cd /usr/local/bin && echo '{text}' >restic && chmod +x restic"));
     }
 

@@ -24,7 +24,7 @@ fn during_a_backup_on_node02(cluster: &BackedUp, work: impl FnOnce()) -> String 
     let (lab, wrapper) = (&cluster.lab, "/usr/local/bin/restic");
     let text = "#!/bin/sh -e\n/usr/bin/restic \"$@\"\n\
                 if [ $1 = backup ]; then touch /run/read; while [ -e $0 ]; do sleep 0.1; done; fi";
-    lab.sh("node02", &format!("mkdir -p /usr/local/bin && echo '{text}' >{wrapper} && chmod +x {wrapper}"));
+    lab.sh("node02", &format!("echo '{text}' >{wrapper} && chmod +x {wrapper}"));
     lab.sh("node02", "/usr/local/lib/bricklayer/backup nightly start 1 backup");
     lab.wait_until("node02", "test -e /run/read");
     work();
@@ -39,7 +39,7 @@ fn with_a_failing_mkdir(cluster: &BackedUp, work: impl FnOnce()) {
     let (lab, wrapper) = (&cluster.lab, "/usr/local/bin/install");
     let text = "#!/bin/sh\ncase $* in */.bricklayer-restore) cp --remove-destination /usr/bin/install $0; exit 1; esac\n\
                 exec /usr/bin/install \"$@\"";
-    lab.sh("node01", &format!("mkdir -p /usr/local/bin && echo '{text}' >{wrapper} && chmod +x {wrapper}"));
+    lab.sh("node01", &format!("echo '{text}' >{wrapper} && chmod +x {wrapper}"));
     work();
     lab.sh("node01", &format!("cmp {wrapper} /usr/bin/install"));
 }

@@ -87,7 +87,7 @@ impl Series {
         let ((to, time), earliest, before) = (self.target(name), now(), self.rows());
         let (cluster, node, wrapper) = (&self.cluster, self.cluster.nodes().0, "/usr/local/bin/systemd-run");
         let text = "#!/bin/sh\ncase $* in *finish) exit 1 ;; esac\nexec /usr/bin/systemd-run \"$@\"";
-        cluster.lab.sh(node, &format!("mkdir -p /usr/local/bin && echo '{text}' >{wrapper} && chmod +x {wrapper}"));
+        cluster.lab.sh(node, &format!("echo '{text}' >{wrapper} && chmod +x {wrapper}"));
         cluster.run(&format!("backup restore {name} --to {to} --allow destructive")).exits(1).prints("--cancel");
         let rows = cluster.numbers();
         self.assert_had(time, &rows);

@@ -59,7 +59,7 @@ fn assert_an_interruption_leaves_nothing(guide: &Guide, node: &str) {
     let (lab, wrapper) = (&guide.lab, "/usr/local/bin/restic");
     let text = "#!/bin/sh -e\nif [ $1$2 != restore--no-lock ]; then exec /usr/bin/restic \"$@\"; fi\n\
                 /usr/bin/restic \"$@\"; touch /run/read; sleep 300";
-    lab.sh(node, &format!("mkdir -p /usr/local/bin && echo '{text}' >{wrapper} && chmod +x {wrapper}"));
+    lab.sh(node, &format!("echo '{text}' >{wrapper} && chmod +x {wrapper}"));
     guide.run("backup restore --only Projects --timeout 20s").exits(2);
     lab.wait_until(node, "test -e /run/read");
     lab.sh(node, &format!("rm {wrapper} && systemctl stop 'bricklayer-job-*'"));

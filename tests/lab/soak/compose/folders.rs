@@ -42,7 +42,7 @@ const READER: &str = "services:
 ";
 /// The kernel of the lab has no client of NFS. A FUSE daemon that is stopped hangs in the same way.
 const NAS: &str = r"apt-get -qq update && apt-get -qq -y install sshfs acl >/dev/null &&
-    mkdir -p /var/nas/export /mnt/nas/export /usr/local/bin
+    mkdir -p /var/nas/export /mnt/nas/export
     printf '#!/bin/sh\nexec /usr/lib/openssh/sftp-server\n' >/usr/local/bin/nas && chmod +x /usr/local/bin/nas";
 const MOUNT: &str = "umount -l /mnt/nas; systemctl kill -s KILL nas; sleep 1
     systemd-run --collect -u nas sshfs -f -o allow_other,ssh_command=/usr/local/bin/nas nas:/var/nas /mnt/nas
