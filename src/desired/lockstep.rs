@@ -17,6 +17,10 @@ pub const DECLARED_OFF: &str = "/var/lib/bricklayer/declared-off";
 pub const OPTIONS: [(&str, &str); 3] =
     [("cluster.quorum-type", "fixed"), ("cluster.quorum-count", "2"), ("cluster.self-heal-daemon", "off")];
 
+/// GlusterFS's own check ends a brick whose disk is full, even the only current one, and then no file can be deleted.
+/// The daemon inspects the disk instead. The interval is 31 years, because a running brick would ignore a change to 0.
+pub const NO_HEALTH_CHECK: (&str, &str) = ("storage.health-check-interval", "1000000000");
+
 #[must_use]
 pub fn unit_name(volume: &str) -> String {
     format!("bricklayer-lockstep-{volume}.service")

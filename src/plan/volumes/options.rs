@@ -46,6 +46,8 @@ pub(super) fn desired(
     desired_options.extend(ipv6::volume_option(&spec.nodes).filter(was_changed));
     if volume.uses_lockstep() {
         desired_options.extend(lockstep::OPTIONS.map(|(name, value)| (name.to_owned(), value.to_owned())));
+        let (name, never) = lockstep::NO_HEALTH_CHECK;
+        desired_options.entry(name.to_owned()).or_insert_with(|| never.to_owned());
     }
     let unmeasured = FenceTimes::new();
     let Some(derived) = timing::derived_ping_timeout(spec, volume, times.unwrap_or(&unmeasured)) else {

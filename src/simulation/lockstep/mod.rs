@@ -146,6 +146,7 @@ fn a_new_cluster_gets_the_options_the_daemons_and_the_agent() {
     let options = options(&sim);
     assert!(lockstep::has_options(&options), "{options:?}");
     assert_eq!([&options["network.ping-timeout"], &options["client.tcp-user-timeout"]], ["330", "330"]);
+    assert_eq!(options["storage.health-check-interval"], "1000000000");
     let arguments = ["node01 node01m node02 node02m true", "node02 node02m node01 node01m false"];
     for (name, arguments) in NODES.into_iter().zip(arguments) {
         let unit = file(&sim, name, &lockstep::unit_file("data00")).unwrap();

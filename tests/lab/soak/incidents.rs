@@ -142,6 +142,9 @@ fn a_volume_that_has_filled_up_resyncs_once_files_are_deleted() {
     lab.sh(standby, "rm /glvol00/other");
 
     Fault::VolumeIsFull.cause(lab, active);
+    // By default, a brick writes a file every 30 s, and ends if that fails.
+    let kept_full = "timeout 35 sh -c 'while :; do head -c 1M /dev/zero >>/glvol00/other; done' 2>/dev/null";
+    lab.sh(active, &format!("{kept_full}; rm /glvol00/other && ! grep 'going down' /var/log/glusterfs/bricks/*"));
     Fault::VolumeIsFull.repair(lab, active);
     cluster.assert_intact(client);
     for node in NODES {
