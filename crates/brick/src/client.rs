@@ -143,6 +143,9 @@ impl Brick {
     }
 
     /// Also completes a name that a crash has left without an id or a handle. `ESTALE` is about its directory.
+    ///
+    /// If a client may be creating the name, this needs a lock on it. The brick would take the new file for such a
+    /// leftover (`posix_gfid_heal`). The client's request would then fail on this brick, or the file would get another id.
     pub fn find(&self, name: &Name) -> Result<Option<File>> {
         Ok(self.look_up(name, &[], 0)?.map(|(file, ..)| file))
     }

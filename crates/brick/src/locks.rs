@@ -5,7 +5,7 @@ use uuid::Uuid;
 
 use crate::client::Op;
 use crate::xdr::{Encoder, encode};
-use crate::{Brick, Error, Result};
+use crate::{Brick, Error, Name, Result};
 
 /// GlusterFS's clients lock a whole file with the length 0. [`Brick::break_lock`] spares locks with any other length.
 const OWN_LENGTH: u64 = i64::MAX as u64;
@@ -32,9 +32,16 @@ impl Drop for Lock<'_> {
 impl Brick {
     /// Keeps the clients from changing the names in a directory.
     pub fn lock_names(&self, directory: Uuid, domain: &str) -> Result<Lock<'_>> {
-        let request = |command| encode().u32(command).u32(1).u64(0).opaque(b"").opaque(domain.as_bytes());
-        self.change(Op::Entrylk, directory, &request(0))?;
-        Ok(Lock { brick: self, op: Op::Entrylk, file: directory, release: request(1) })
+        self.lock_name(&Name::new(directory, ""), domain)
+    }
+
+    /// Keeps the clients from creating, renaming or removing this name. The empty name stands for all in its directory.
+    pub fn lock_name(&self, name: &Name, domain: &str) -> Result<Lock<'_>> {
+        let request = |command| {
+            encode().u32(command).u32(1).u64(name.text.len() as u64).opaque(&name.text).opaque(domain.as_bytes())
+        };
+        self.change(Op::Entrylk, name.directory, &request(0))?;
+        Ok(Lock { brick: self, op: Op::Entrylk, file: name.directory, release: request(1) })
     }
 
     /// Keeps the clients from changing the contents of a file.

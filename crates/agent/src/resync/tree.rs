@@ -21,6 +21,7 @@ pub type Visitor<'a> = dyn FnMut(&Inode) -> Result<()> + 'a;
 /// `None` if the name is gone, or has no id.
 fn read(replica: &Replica, name: &Name, path: &Path) -> Result<Option<Inode>> {
     let Some(id) = id_of(path).unless(&[Errno::NAMETOOLONG])? else {
+        let _lock = replica.lock_names(name.directory)?;
         return replica.own.find(name)?.map_or(Ok(None), |it| replica.locate(it.id));
     };
     Ok(id.zip(files::status(path)?).map(|(id, status)| Inode { id, path: path.to_owned(), status }))

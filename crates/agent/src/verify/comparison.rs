@@ -1,4 +1,4 @@
-//! Compares the replicas of one set without any lock.
+//! Compares the replicas of one set while the clients change them.
 //!
 //! A change reaches the bricks at different moments. So a mismatch is only a suspect at first. It is dropped as soon as
 //! the replicas are seen to agree, and is a difference only if nothing about the file changes during all rechecks.

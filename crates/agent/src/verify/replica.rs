@@ -52,7 +52,8 @@ impl<T> Held for T {}
 pub trait Replica: Send {
     /// The same replica, for another thread.
     fn duplicate(&self) -> Box<dyn Replica>;
-    fn find(&self, name: &Name, most_bytes: u64) -> Result<Option<Found>>;
+    /// Waits for any client that is changing the name.
+    fn find(&self, name: &Name, domain: &str, most_bytes: u64) -> Result<Option<Found>>;
     fn names(&self, directory: Uuid) -> Result<Listing<'_>>;
     fn read(&self, file: Uuid, offset: u64, length: usize) -> Result<Vec<u8>>;
     fn read_disk(&self, file: Uuid, offset: u64, length: usize) -> Result<Vec<u8>>;
@@ -75,7 +76,9 @@ impl Replica for Brick {
         Box::new(self.clone())
     }
 
-    fn find(&self, name: &Name, most_bytes: u64) -> Result<Option<Found>> {
+    fn find(&self, name: &Name, domain: &str, most_bytes: u64) -> Result<Option<Found>> {
+        let is_root = name.text.is_empty();
+        let _lock = if is_root { None } else { Some(self.lock_name(name, domain)?) };
         let Some((file, all, contents)) = self.look_up(name, PATTERNS, most_bytes)? else { return Ok(None) };
         // The translators of the brick add keys of their own.
         let (marks, mut attributes): (Attributes, Attributes) = all.into_iter().partition(|it| it.0.starts_with(MARKS));

@@ -53,12 +53,16 @@ impl Clone for Tree {
 }
 
 impl Tree {
+    fn find_name(&self, name: &Name, most_bytes: u64) -> Result<Option<Found>> {
+        Ok(self.replica.find(name, &self.lock_domain, most_bytes).unless(GONE)?.flatten())
+    }
+
     /// `None` if its directory is gone. The way there never leads through a user's symbolic link.
     fn name_of(&self, place: &Place) -> Result<Option<Name>> {
         let Some((last, above)) = place.path.0.split_last() else { return Ok(Some(Name::new(ROOT, ""))) };
         let mut directory = place.directory.unwrap_or(ROOT);
         for name in above.iter().filter(|_| place.directory.is_none()) {
-            let found = self.replica.find(&Name::new(directory, name.clone()), 0).unless(GONE)?.flatten();
+            let found = self.find_name(&Name::new(directory, name.clone()), 0)?;
             let Some(found) = found.filter(|it| it.entry.kind.is_dir()) else { return Ok(None) };
             directory = found.entry.id;
         }
@@ -66,8 +70,7 @@ impl Tree {
     }
 
     fn status(&self, place: &Place, most_bytes: u64) -> Result<Option<Found>> {
-        let Some(name) = self.name_of(place)? else { return Ok(None) };
-        Ok(self.replica.find(&name, most_bytes).unless(GONE)?.flatten())
+        self.name_of(place)?.map_or(Ok(None), |name| self.find_name(&name, most_bytes))
     }
 
     /// Leaves out the target of a link.

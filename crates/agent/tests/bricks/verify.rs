@@ -16,8 +16,9 @@ const JOB: &str = "/run/bricklayer/verify-data/job";
 /// Compares the bricks, and returns the path and the kind of each difference.
 #[track_caller]
 fn differences(pair: &Pair, depth: &str) -> Vec<String> {
-    let result =
-        pair.sh(&format!("verify {depth} >&2; grep -q done {JOB}; cat /var/lib/bricklayer/verify/data/result"));
+    let job = pair.sh(&format!("verify {depth} >&2; cat {JOB}"));
+    assert!(job.contains(r#""phase":"done""#), "{job}");
+    let result = pair.sh("cat /var/lib/bricklayer/verify/data/result");
     let result: Value = serde_json::from_str(&result).unwrap();
     let describe = |it: &Value| format!("{} {}", it["path"].as_str().unwrap(), it["kind"].as_str().unwrap());
     result["differences"].as_array().unwrap().iter().map(describe).collect()
@@ -103,6 +104,25 @@ fn the_changes_of_a_client_are_no_differences() {
             }
         });
     });
+}
+
+/// A brick makes a name first, and then sets its id. On node02, each new name has no id for a second.
+#[test]
+#[ignore = "needs root and GlusterFS, see README.md"]
+fn a_comparison_does_not_disturb_the_creation_of_a_name() {
+    let pair = Pair::start();
+    pair.sh(r#"attach
+        strace -f -o /dev/null -p "$(brick_pid node02)" -e trace=lsetxattr -e inject=lsetxattr:delay_enter=1s &>/run/slow &
+        tracer=$!
+        await grep -qs attached /run/slow
+        for command in mkdir touch; do
+            $command /mnt/$command &
+            await test -e /srv/node02/brick/$command
+            verify quick
+            wait $!
+        done
+        kill $tracer; detach"#);
+    pair.assert_both_have(&pair.manifest("node01"));
 }
 
 #[test]

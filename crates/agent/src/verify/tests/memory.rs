@@ -180,7 +180,7 @@ impl Replica for Memory {
         Box::new(self.clone())
     }
 
-    fn find(&self, name: &Name, most_bytes: u64) -> Result<Option<Found>> {
+    fn find(&self, name: &Name, _: &str, most_bytes: u64) -> Result<Option<Found>> {
         let mut disk = self.disk();
         let id = if name.text.is_empty() { Some(&ROOT) } else { disk.inode(name.directory)?.children.get(&name.text) };
         let Some(&id) = id else { return Ok(None) };
