@@ -68,14 +68,17 @@ fn a_new_service_is_not_started_while_the_state_of_its_volume_is_unknown() {
         .replace("\nvolumes:\n", "\nvolumes:\n  files: {bricks: [node02:/bricks/files/brick]}\n");
     fs::write(&spec, &text).expect("it is written");
     bricklayer(0, &["apply", "--yes"]);
-    bricklayer(0, &["simulate", "cut", "node02"]);
+    // After `cut`, fencing would boot the node while the next commands run.
+    bricklayer(0, &["simulate", "unplug", "node02"]);
     bricklayer(0, &["simulate", "pass", "9s"]);
     let with_web = text
         .replace("\nmounts:\n", "\nmounts:\n  files: {volume: files, path: /files}\n")
         .replace("\nservices:\n", "\nservices:\n  web: {healGate: off, resources: [{mount: files}]}\n");
     fs::write(&spec, with_web).expect("it is written");
     let output = bricklayer(3, &["apply", "--yes"]);
+    assert!(output.contains("it is not known whether volume files is ready for use"), "{output}");
     assert!(!output.contains("web-mount failed"), "{output}");
+    bricklayer(0, &["simulate", "boot", "node02"]);
     bricklayer(0, &["simulate", "pass", "60s"]);
     bricklayer(0, &["apply", "--yes"]);
 }
