@@ -106,22 +106,23 @@ fn the_changes_of_a_client_are_no_differences() {
     });
 }
 
-/// A brick makes a name first, and then sets its id. On node02, each new name has no id for a second.
+/// A brick makes a name first, and then sets its id. On node02, each new name has no id for two seconds.
 #[test]
 #[ignore = "needs root and GlusterFS, see README.md"]
 fn a_comparison_does_not_disturb_the_creation_of_a_name() {
     let pair = Pair::start();
     pair.sh(r#"attach
-        strace -f -o /dev/null -p "$(brick_pid node02)" -e trace=lsetxattr -e inject=lsetxattr:delay_enter=1s &>/run/slow &
+        strace -f -o /dev/null -p "$(brick_pid node02)" -e trace=/^mk -e inject=/^mk:delay_exit=2s &>/run/slow &
         tracer=$!
         await grep -qs attached /run/slow
-        for command in mkdir touch; do
+        for command in mkdir mkfifo; do
             $command /mnt/$command &
             await test -e /srv/node02/brick/$command
             verify quick
             wait $!
         done
         kill $tracer; detach"#);
+    assert_eq!(differences(&pair, "quick"), [""; 0]);
     pair.assert_both_have(&pair.manifest("node01"));
 }
 
