@@ -101,7 +101,7 @@ pub struct Volume {
     /// Requires `replica: 2` on two nodes, fencing, and exactly one mount, in a service with a strict heal gate.
     /// bricklayer sets the options for quorum and self-heal, and a long `network.ping-timeout` unless you set one.
     /// The same holds for `storage.health-check-interval`, because that check would end a brick whose disk is full.
-    /// Turning it on restarts nothing. Turning it off restarts the service once, and needs `--allow disruptive`.
+    /// Turning lockstep on restarts nothing. Turning it off restarts the service once, and needs `--allow disruptive`.
     ///
     /// By default, two replicas run in lockstep, and their service only on the nodes with the bricks. If the volume does
     /// not meet the requirements, you have to write `false`, which accepts the risk of a split-brain.
