@@ -12,6 +12,8 @@ use crate::lab::timing::lockstep::with_image::deploy_with_image;
 
 const HEADER_FILE: &str = "/glvol00/brick/.bricklayer-image/disk";
 const FIRST_SHARD: &str = "$(echo /glvol00/brick/.shard/*.1)";
+/// The first comparison is due at once. If it found the damage, `status` would show that result after the repair too.
+const NO_COMPARISONS: (&str, &str) = ("    replica: 2\n", "    replica: 2\n    verify: never\n");
 
 /// A file on the brick, its first damaged sector, and their number.
 type Place = (&'static str, u32, u32);
@@ -33,7 +35,7 @@ fn digest(cluster: &Cluster, node: &str, file: &str) -> String {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn status_shows_a_damaged_block_on_either_node_and_the_daemon_restores_it() {
-    let cluster = deploy_with_image(&[]);
+    let cluster = deploy_with_image(&[NO_COMPARISONS]);
     let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
     await_status(&cluster, 0, "can fail over");
     let client = cluster.start_client();
@@ -66,7 +68,7 @@ fn status_shows_a_damaged_block_on_either_node_and_the_daemon_restores_it() {
 }
 
 fn cut_after_damage(cases: &[(Place, &str)]) {
-    let cluster = deploy_with_image(&[]);
+    let cluster = deploy_with_image(&[NO_COMPARISONS]);
     let lab = &cluster.lab;
     let client = cluster.start_client();
     for &(place, source) in cases {
@@ -90,7 +92,7 @@ fn the_service_returns_on_the_good_disk_if_the_standby_has_a_damaged_header_or_s
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn the_service_returns_on_the_good_disk_if_only_a_mount_finds_the_damage() {
-    let cluster = deploy_with_image(&[]);
+    let cluster = deploy_with_image(&[NO_COMPARISONS]);
     let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
     let client = cluster.start_client();
     lab.run(&["hypervisor", "only-off"]).exits(0);
@@ -119,7 +121,7 @@ fn the_service_returns_on_the_good_disk_if_only_a_mount_finds_the_damage() {
 #[test]
 #[ignore = "boots real nodes, see CONTRIBUTING.md"]
 fn damage_on_the_only_replica_with_all_writes_is_not_copied_until_the_user_decides() {
-    let cluster = deploy_with_image(&[]);
+    let cluster = deploy_with_image(&[NO_COMPARISONS]);
     let (lab, (active, standby)) = (&cluster.lab, cluster.active_and_standby());
     let write_alone_and_damage = |place: Place| {
         Fault::BrickDies.cause(lab, standby);
