@@ -173,6 +173,14 @@ impl Lab {
         self.run(&["in", node, "sh", "-c", command])
     }
 
+    /// Puts a shell script before a program in the PATH of a node, and returns the path of the script.
+    pub fn wrap(&self, node: &str, program: &str, script: &str) -> String {
+        let path = format!("/usr/local/bin/{program}");
+        let write = r#"printf '#!/bin/sh -e\n%s\n' "$1" >"$0" && chmod +x "$0""#;
+        self.run(&["in", node, "sh", "-c", write, &path, script]).exits(0);
+        path
+    }
+
     /// Makes what a test has changed by hand survive a power cut. Do not use it after bricklayer, which must sync its own
     /// changes.
     #[track_caller]

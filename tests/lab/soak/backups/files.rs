@@ -21,10 +21,10 @@ pub(super) fn deploy(mut cluster: BackedUp) -> BackedUp {
 
 /// Runs `work` when restic has just read the files, and returns the result of that backup.
 fn during_a_backup_on_node02(cluster: &BackedUp, work: impl FnOnce()) -> String {
-    let (lab, wrapper) = (&cluster.lab, "/usr/local/bin/restic");
-    let text = "#!/bin/sh -e\n/usr/bin/restic \"$@\"\n\
-                if [ $1 = backup ]; then touch /run/read; while [ -e $0 ]; do sleep 0.1; done; fi";
-    lab.sh("node02", &format!("echo '{text}' >{wrapper} && chmod +x {wrapper}"));
+    let lab = &cluster.lab;
+    let script = "/usr/bin/restic \"$@\"\n\
+                  if [ $1 = backup ]; then touch /run/read; while [ -e $0 ]; do sleep 0.1; done; fi";
+    let wrapper = lab.wrap("node02", "restic", script);
     lab.sh("node02", "/usr/local/lib/bricklayer/backup nightly start 1 backup");
     lab.wait_until("node02", "test -e /run/read");
     work();
@@ -36,10 +36,10 @@ fn during_a_backup_on_node02(cluster: &BackedUp, work: impl FnOnce()) -> String 
 
 /// Imitates the rare race that `make_staging` describes.
 fn with_a_failing_mkdir(cluster: &BackedUp, work: impl FnOnce()) {
-    let (lab, wrapper) = (&cluster.lab, "/usr/local/bin/install");
-    let text = "#!/bin/sh\ncase $* in */.bricklayer-restore) cp --remove-destination /usr/bin/install $0; exit 1; esac\n\
-                exec /usr/bin/install \"$@\"";
-    lab.sh("node01", &format!("echo '{text}' >{wrapper} && chmod +x {wrapper}"));
+    let lab = &cluster.lab;
+    let script = "case $* in */.bricklayer-restore) cp --remove-destination /usr/bin/install $0; exit 1; esac\n\
+                  exec /usr/bin/install \"$@\"";
+    let wrapper = lab.wrap("node01", "install", script);
     work();
     lab.sh("node01", &format!("cmp {wrapper} /usr/bin/install"));
 }
@@ -130,11 +130,11 @@ fn the_files_of_a_service_come_back_after_a_failover_while_its_program_is_stoppe
 
     // The other node has to start the service, and finds the lock of this one.
     let locks = ". /etc/bricklayer/backups/nightly/live/restic.env && restic list locks --no-lock --quiet | grep .";
-    let hang = "#!/bin/sh\ncase $* in *--parent*) sleep 999 | /usr/bin/restic backup --stdin ;; esac\nexec /usr/bin/restic \"$@\"";
-    lab.sh(active, &format!("cd /usr/local && mkdir -p bin && echo '{hang}' >/run/restic && install /run/restic bin"));
+    let hang = "case $* in *--parent*) sleep 999 | /usr/bin/restic backup --stdin ;; esac\nexec /usr/bin/restic \"$@\"";
+    let wrapper = lab.wrap(active, "restic", hang);
     lab.sh(active, "/usr/local/lib/bricklayer/backup nightly start 1 backup");
     lab.wait_until(active, &format!("grep 'last changes' /run/bricklayer-backup/nightly/step && {locks}"));
-    lab.sh(active, "rm /usr/local/bin/restic && sync -f /usr/local");
+    lab.sh(active, &format!("rm {wrapper} && sync -f /usr/local"));
     lab.set_hypervisor_mode("only-off");
     lab.run(&["cut", active]).exits(0);
     lab.wait_until_within(SCHEDULED_WITHIN, standby, "systemctl is-active reader");

@@ -85,9 +85,9 @@ impl Series {
     /// The restored database runs, and archives its timeline, because the command cannot start the last job.
     fn cancel_a_restore(&mut self, name: &str) {
         let ((to, time), earliest, before) = (self.target(name), now(), self.rows());
-        let (cluster, node, wrapper) = (&self.cluster, self.cluster.nodes().0, "/usr/local/bin/systemd-run");
-        let text = "#!/bin/sh\ncase $* in *finish) exit 1 ;; esac\nexec /usr/bin/systemd-run \"$@\"";
-        cluster.lab.sh(node, &format!("echo '{text}' >{wrapper} && chmod +x {wrapper}"));
+        let (cluster, node) = (&self.cluster, self.cluster.nodes().0);
+        let script = "case $* in *finish) exit 1 ;; esac\nexec /usr/bin/systemd-run \"$@\"";
+        let wrapper = cluster.lab.wrap(node, "systemd-run", script);
         cluster.run(&format!("backup restore {name} --to {to} --allow destructive")).exits(1).prints("--cancel");
         let rows = cluster.numbers();
         self.assert_had(time, &rows);

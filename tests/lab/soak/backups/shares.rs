@@ -56,10 +56,10 @@ fn put_back(guide: &Guide, path: &str) -> FinishedCommand {
 
 /// The restore hangs when it has read the files, and then is killed.
 fn assert_an_interruption_leaves_nothing(guide: &Guide, node: &str) {
-    let (lab, wrapper) = (&guide.lab, "/usr/local/bin/restic");
-    let text = "#!/bin/sh -e\nif [ $1$2 != restore--no-lock ]; then exec /usr/bin/restic \"$@\"; fi\n\
-                /usr/bin/restic \"$@\"; touch /run/read; sleep 300";
-    lab.sh(node, &format!("echo '{text}' >{wrapper} && chmod +x {wrapper}"));
+    let lab = &guide.lab;
+    let script = "if [ $1$2 != restore--no-lock ]; then exec /usr/bin/restic \"$@\"; fi\n\
+                  /usr/bin/restic \"$@\"; touch /run/read; sleep 300";
+    let wrapper = lab.wrap(node, "restic", script);
     guide.run("backup restore --only Projects --timeout 20s").exits(2);
     lab.wait_until(node, "test -e /run/read");
     lab.sh(node, &format!("rm {wrapper} && systemctl stop 'bricklayer-job-*'"));
