@@ -85,15 +85,20 @@ fn services_follow_their_database_through_requests_and_two_faults() {
     lab.wait_until_within(2 * GATEWAY_TIME, first, "cibadmin -Q | grep 'fail-count-jobs.*INFINITY'");
     cluster.run("apply --yes").exits(3).prints("service enable jobs");
     assert_eq!(operations(lab, SERVICE), before);
+    // A fenced node of the lab can be back before `web` starts, and would then get it.
+    lab.set_hypervisor_mode("only-off");
     // The only node that is left is the one on which a dependent has failed.
     lab.run(&["cut", second]).exits(0);
     lab.wait_for_service_on(first, "web");
+    lab.boot_all();
     lab.sh(first, "rm /run/jobs-broken");
     cluster.run("service enable jobs").exits(0);
     cluster.settle();
     assert_places([first; 3]);
     cluster.fail_over();
     lab.wait_for_service_on(second, "jobs");
+    lab.wait_for_service_on(second, "web");
+    lab.boot_all();
     cluster.settle();
     assert_places([second; 3]);
 }
