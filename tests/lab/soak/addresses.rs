@@ -77,11 +77,9 @@ fn three_nodes_with_debian_13_get_a_new_storage_address_despite_a_power_cut() {
     renumber(lab, "192.168.9.12", "192.168.9.22");
     replace_in(&cluster.spec, "node02m", "192.168.9.22");
     // This holds node02 between the deletion of the old files of a volume and the last new one.
-    lab.sh(
-        "node02",
-        r#"printf '#!/bin/sh\ncase $2 in before-*) touch /run/halfway; sleep 600 ;; esac\nexec /bin/cp "$@"\n' >/run/cp
-        install /run/cp /usr/local/bin/cp && sync -f /usr/local/bin"#,
-    );
+    let cp =
+        lab.wrap("node02", "cp", r#"case $2 in before-*) touch /run/halfway; sleep 600 ;; esac; exec /bin/cp "$@""#);
+    lab.sh("node02", &format!("sync -f {cp}"));
     let killed = lab.start(&["cluster", "readdress", "--yes", &cluster.spec]);
     lab.wait_until_within(std::time::Duration::from_secs(300), "node02", "test -e /run/halfway");
     killed.signal("KILL");
@@ -89,7 +87,7 @@ fn three_nodes_with_debian_13_get_a_new_storage_address_despite_a_power_cut() {
     lab.run(&["cut", "node02"]).exits(0);
     lab.run(&["boot", "node02"]).exits(0);
     lab.wait_until_booted("node02");
-    lab.sh("node02", "rm /usr/local/bin/cp");
+    lab.sh("node02", &format!("rm {cp}"));
     cluster.run("cluster start").exits(3).prints("bricklayer cluster readdress");
     cluster.run(READDRESS).exits(0);
     assert_moved_from(&cluster, "node02m");
