@@ -57,3 +57,24 @@ fn query_failure_prefers_a_taken_port_to_the_errors_that_follow_from_it() {
     let cause = sandbox.stdout(catalog::script("query-failure"), &["wiki-apache2", "start", "apache2.service"]);
     assert_eq!(cause.trim_end(), bind);
 }
+
+#[test]
+fn a_brick_hangs_only_if_connections_wait_at_every_look() {
+    let hung = |first: [u8; 3], later: [u8; 3]| {
+        let sandbox = Sandbox::new();
+        let list = |file: &str, waiting: [u8; 3]| {
+            let line =
+                |(waiting, process)| format!("LISTEN {waiting}   1024 0.0.0.0:1 0.0.0.0:* users:(({process},fd=7))\n");
+            let processes = [r#""glusterfsd",pid=7"#, r#""glusterfsd",pid=79"#, r#""sshd",pid=40"#];
+            sandbox.write(file, &waiting.into_iter().zip(processes).map(line).collect::<String>())
+        };
+        let (first, later) = (list("first", first), list("later", later));
+        sandbox.fake_program("ss", &format!("cat {first}"));
+        sandbox.fake_program("sleep", &format!("cp {later} {first}"));
+        sandbox.stdout(catalog::script("query-hung-bricks"), &[])
+    };
+    assert_eq!(hung([1, 10, 1], [1, 12, 1]), "7\n79\n");
+    assert_eq!(hung([1, 0, 0], [1, 1, 0]), "7\n");
+    assert_eq!(hung([0, 1, 0], [1, 0, 0]), "");
+    assert_eq!(hung([0, 0, 1], [0, 0, 1]), "");
+}

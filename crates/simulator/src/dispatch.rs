@@ -54,7 +54,7 @@ fn fake(world: &World, node: &NodeName, name: &str) -> Option<Fake> {
         "query-host" => host::setup::query_host,
         "query-bricks" => brick_queries::query_bricks,
         "query-contents" => brick_queries::query_contents,
-        "ss" => brick_queries::ss,
+        "query-hung-bricks" => brick_queries::query_hung_bricks,
         "getfattr" if has("attr") => brick_queries::getfattr,
         "query-devices" => queries::query_devices,
         "query-filesystems" => queries::query_filesystems,

@@ -1,10 +1,12 @@
-//! Finds network interfaces with ip(8), and processes that no longer accept connections with ss(8).
+//! Finds network interfaces with ip(8), and bricks that no longer accept connections with ss(8).
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use crate::model::{Command, Output, Program, Query, ReadError};
+use crate::model::{Command, Output, Program, Query, ReadError, Script, script};
 use crate::tools::succeeded;
+
+const QUERY_HUNG_BRICKS: Script = script!("query-hung-bricks", "query-hung-bricks.sh");
 
 /// Finds the interfaces that have an address in `network`, such as `192.168.7.0/24`.
 #[must_use]
@@ -61,25 +63,16 @@ fn read_routes(output: &Output) -> Result<Vec<String>, ReadError> {
     Ok(output.stdout.lines().filter_map(route).max().map(|(_, interface)| interface).into_iter().collect())
 }
 
-/// Finds processes that hang: they have TCP connections waiting that they do not accept.
+/// Finds the brick processes that hang: they do not accept the TCP connections that wait for them.
 ///
 /// Measured with a stopped glusterfsd (glusterfs 10.3): its clients disconnect after one ping-timeout and connect again
 /// 3 s later. That connection is never accepted.
 #[must_use]
 pub fn unresponsive() -> Query<BTreeSet<u32>> {
-    Query { command: Command::reads(Program::Tool("ss"), ["-Htlnp"]), read: read_unresponsive }
-}
-
-fn read_unresponsive(output: &Output) -> Result<BTreeSet<u32>, ReadError> {
-    succeeded(output, "iproute2")?;
-    // Example: `LISTEN 1 1024 0.0.0.0:49152 0.0.0.0:* users:(("glusterfsd",pid=557,fd=7))`. The first number is the
-    // number of connections that wait to be accepted.
-    let has_waiting_connections = |line: &&str| line.split_whitespace().nth(1).is_some_and(|waiting| waiting != "0");
-    let pids = |line: &str| {
-        let pids = line.split("pid=").skip(1).filter_map(|rest| rest.split(',').next()?.parse().ok());
-        pids.collect::<Vec<u32>>()
+    let read = |output: &Output| {
+        succeeded(output, "iproute2").map(|()| output.stdout.lines().filter_map(|pid| pid.parse().ok()).collect())
     };
-    Ok(output.stdout.lines().filter(has_waiting_connections).flat_map(pids).collect())
+    Query { command: Command::reads(Program::Script(QUERY_HUNG_BRICKS), [""; 0]), read }
 }
 
 #[cfg(test)]
@@ -102,14 +95,5 @@ mod tests {
         let output = Output { stdout: stdout.to_owned(), ..Output::default() };
         assert_eq!(read_routes(&output).unwrap(), ["eth0"]);
         assert_eq!(read_routes(&Output::default()).unwrap(), [""; 0]);
-    }
-
-    #[test]
-    fn a_process_that_does_not_accept_connections_is_unresponsive() {
-        let stdout = "LISTEN 0      128          0.0.0.0:22        0.0.0.0:*    users:((\"sshd\",pid=712,fd=3))   \n\
-                      LISTEN 1      1024   127.0.0.1:49931     0.0.0.0:*    users:((\"glusterfsd\",pid=557,fd=7))\n\
-                      LISTEN 2      128          0.0.0.0:2024      0.0.0.0:*\n";
-        let output = Output { stdout: stdout.to_owned(), ..Output::default() };
-        assert_eq!(read_unresponsive(&output).unwrap(), [557].into());
     }
 }

@@ -89,15 +89,8 @@ pub fn getfattr(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
     }
 }
 
-/// Simulates `ss -Htlnp`, with only the sockets of brick processes.
-///
-/// Clients reconnect to a brick that hangs. It does not accept the connection, so `Recv-Q` is 1.
-pub fn ss(world: &mut World, at: &NodeName, call: &Call<'_>) -> Output {
-    let ["-Htlnp"] = call.args else { return failed(255, "ss: the simulation supports only -Htlnp\n") };
-    let line = |(_, process): (&String, &Process)| {
-        let Process { pid, port, hangs, .. } = process;
-        let queued = u8::from(*hangs);
-        format!("LISTEN {queued}      1024   0.0.0.0:{port} 0.0.0.0:* users:((\"glusterfsd\",pid={pid},fd=7))\n")
-    };
-    printed(world.nodes[at].processes().map(line).collect::<String>())
+/// Simulates `query-hung-bricks`.
+pub fn query_hung_bricks(world: &mut World, at: &NodeName, _: &Call<'_>) -> Output {
+    let line = |(_, process): (&String, &Process)| process.hangs.then(|| format!("{}\n", process.pid));
+    printed(world.nodes[at].processes().filter_map(line).collect::<String>())
 }
