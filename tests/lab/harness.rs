@@ -413,6 +413,12 @@ impl Lab {
 
     /// Prints failed units, logs and pending heals of all nodes after a failure.
     fn print_diagnostics(&self) {
+        /// Lists the entries to heal, and then their marks on the bricks of this node.
+        const PENDING_HEALS: &str = r#"
+for volume in $(gluster volume list); do timeout 20 gluster volume heal $volume info | head -n 30; done | tee /run/heals
+sed -nE 's|^<gfid:((..)(..)[^>]*).*|.glusterfs/\2/\3/\1|p; s|^/([^ ]*).*|./\1|p' /run/heals | sort -u | while read -r entry; do
+  timeout 20 getfattr -de hex -m trusted.afr --absolute-names /glvol00/*/"$entry"
+done"#;
         for node in &self.nodes {
             self.try_sh(node, "systemctl --failed --no-legend; journalctl -q --no-pager -p warning -n 15; tail -n 15 /var/log/glusterfs/glusterd.log");
             self.try_sh(
@@ -422,7 +428,7 @@ impl Lab {
             self.try_sh(node, "journalctl -q --no-pager -o short-precise -u 'bricklayer-lockstep-*' -n 80");
             self.try_sh(node, "grep -ahv 'system is \\|Consistent recovery' /var/log/postgresql/*.log | tail -n 20");
             self.try_sh(node, "grep -ah '] [EW] ' /var/log/glusterfs/*data*.log /var/log/gluster.log | tail -n 30");
-            self.try_sh(node, "for volume in $(gluster volume list); do timeout 20 gluster volume heal $volume info | head -n 30; done");
+            self.try_sh(node, PENDING_HEALS);
             self.try_sh(
                 node,
                 "grep -E 'controld|schedulerd|attrd' /var/log/pacemaker/pacemaker.log | grep -vE '\\sinfo: |healview' | tail -n 80",

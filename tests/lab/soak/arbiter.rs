@@ -65,10 +65,10 @@ fn series(storage: Storage) {
         dice.wait_up_to(10_000);
         lab.boot_all();
         fault.repair(lab, node);
-        // A brick frees the space of a deleted file in the background. An image keeps its size.
+        // A brick frees the space of a deleted file only after a heal of that file has ended. An image keeps its size.
         for node in NODES.into_iter().filter(|_| is_plain) {
             let has_room = "[ $(df --output=pcent /glvol00 | tr -dc 0-9) -lt 50 ]";
-            lab.wait_until_within(Duration::from_secs(180), node, has_room);
+            lab.wait_until_within(Duration::from_secs(600), node, has_room);
         }
         cluster.run("apply --yes").exits(0);
         if fault == VolumeIsFull {
