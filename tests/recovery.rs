@@ -14,9 +14,9 @@ fn service_recover_starts_a_service_from_the_only_remaining_replica() {
     let refused = bricklayer(3, &recover);
     assert!(refused.contains("service db runs on node01"), "{refused}");
 
-    for node in ["node01", "node02"] {
-        bricklayer(0, &["simulate", "cut", node]);
-    }
+    // With power at its controller, fencing would boot node02 between two of the later commands.
+    bricklayer(0, &["simulate", "unplug", "node02"]);
+    bricklayer(0, &["simulate", "cut", "node01"]);
     bricklayer(0, &["simulate", "boot", "node01"]);
     bricklayer(0, &["simulate", "pass", "60s"]);
     let status = bricklayer(2, &["status"]);
