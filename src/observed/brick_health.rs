@@ -32,8 +32,7 @@ pub(crate) fn nearly_full_message(node: &NodeName, path: &str, dir: &BrickDir) -
     (is_low && !dir.has_image).then(|| format!("brick {node}:{path} is nearly full ({free} of {size} free)"))
 }
 
-/// Whether the process of a brick runs but does not answer. This is queried only for volumes with entries to heal:
-/// clients notice an unresponsive brick, and reconnect, only when they write.
+/// Whether the process of a brick runs but does not answer. That shows only after a client has tried to connect again.
 pub(crate) fn is_unresponsive(cx: &PlanContext<'_>, node: &NodeName, dir: &BrickDir) -> bool {
     let is_it = |silent: &BTreeSet<u32>| dir.process.is_some_and(|process| silent.contains(&process));
     cx.query(node, &network::unresponsive()).known().is_some_and(is_it)
