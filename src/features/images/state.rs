@@ -127,10 +127,17 @@ impl<'a> ImageMount<'a> {
         self.known().find_map(|(_, report)| report.snapshots.as_ref())
     }
 
-    /// The first node whose brick has the newest header. A stale replica lacks at least the last unmount.
+    /// A node whose brick has the newest header. A stale replica can have it too, so a current one comes first.
     pub(crate) fn newest_replica(&self) -> Option<&'a NodeName> {
         let newest = self.header()?;
-        self.known().find(|(_, report)| report.header.as_ref() == Some(newest)).map(|(node, _)| node)
+        let nodes = self.known().filter(|(_, report)| report.header.as_ref() == Some(newest)).map(|(node, _)| node);
+        nodes.min_by_key(|node| self.is_stale(node))
+    }
+
+    /// Whether lockstep has recorded the replica on this node as stale.
+    fn is_stale(&self, node: &NodeName) -> bool {
+        let record = self.pacemaker().map(|pacemaker| ReplicaRecord::of(&pacemaker, &self.mount.volume, self.volume));
+        self.volume.uses_lockstep() && record.is_some_and(|it| it.is_current(node) == Some(false))
     }
 
     pub(super) fn needs_growth(&self) -> bool {
@@ -145,10 +152,6 @@ impl<'a> ImageMount<'a> {
     /// The damage that keeps a replica from being mounted. A stale replica is incomplete anyway until its resync ends.
     pub(super) fn damage(&self) -> Vec<String> {
         let volume = &self.mount.volume;
-        let is_stale = |node| {
-            let record = self.pacemaker().map(|pacemaker| ReplicaRecord::of(&pacemaker, volume, self.volume));
-            self.volume.uses_lockstep() && record.is_some_and(|it| it.is_current(node) == Some(false))
-        };
         let damaged = self.known().filter_map(|(node, report)| Some((node, report.damaged.as_ref()?)));
         let remedy = if self.volume.uses_lockstep() {
             "the lockstep daemon restores it within a minute if the other replica is current"
@@ -157,7 +160,7 @@ impl<'a> ImageMount<'a> {
         };
         let message =
             |(node, block)| format!("the {block} of the image on volume {volume} is damaged on {node}; {remedy}");
-        damaged.filter(|(node, _)| !is_stale(*node)).map(message).collect()
+        damaged.filter(|(node, _)| !self.is_stale(node)).map(message).collect()
     }
 
     /// Whether release 0.3 has mounted it. `None` if that may be so on a node that has not reported.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::cluster::{Cluster, assert_shows, replaced, validate};
-use crate::model::{Health, Request, SnapshotRequest, SnapshotTask, Verdict};
+use crate::model::{Health, Intent, Request, SnapshotRequest, SnapshotTask, Verdict};
 use crate::simulation::node;
 use crate::spec::released_template as template;
 use crate::transport::simulated::Schedule;
@@ -68,6 +68,23 @@ fn a_held_snapshot_is_a_problem_and_fewer_snapshots_need_consent() {
     assert_eq!(cluster.apply_safe_steps().verdict, Verdict::Blocked);
     cluster.set_spec(&replaced(&share("snapshots: false"), "      - ip:", NFS));
     cluster.assert_refused(&["it has btrfs, and `nfs` needs XFS"]);
+}
+
+#[test]
+fn the_snapshots_of_a_stopped_service_are_used_on_its_only_current_replica() {
+    let cluster = Cluster::deployed(&share(""));
+    cluster.sim.world().hang_brick(&node("node01"), "/data1/files");
+    cluster.pass(120);
+    assert_eq!(cluster.request(Request::Disable(node("files"))).verdict, Verdict::UpToDate);
+    // A replica that becomes stale after the stop has the same header.
+    let header = cluster.change_node("node02", |it| it.directory_mut("/data1/files").unwrap().image.clone());
+    cluster.change_node("node01", |it| it.directory_mut("/data1/files").unwrap().image = header);
+    let take = SnapshotRequest { mount: node("files"), task: SnapshotTask::Take };
+    let (plan, _) = cluster.observe_with(&Intent { request: Some(Request::Snapshot(take)), ..Intent::default() });
+    assert_eq!(
+        plan.ready().map(|it| it.summary.to_string()).collect::<Vec<_>>(),
+        ["take a snapshot of files on node02"]
+    );
 }
 
 #[test]
