@@ -148,7 +148,12 @@ fn each_change_under_a_database_keeps_all_files_and_the_next_failover() {
 
 #[test]
 fn a_file_server_changes_its_bricks_while_it_is_mounted() {
-    for (from, to) in [("| 1a 2a", "| 1a 3a | 2a"), ("disperse: 3 | 1a 2a 3a", "disperse: 3 | 4a 2b 3a | 1a 2a")] {
+    for (from, to) in [
+        ("| 1a 2a", "| 1a 3a | 2a"),
+        ("disperse: 3 | 1a 2a 3a", "disperse: 3 | 4a 2b 3a | 1a 2a"),
+        // The comparisons move with the first brick.
+        ("replica: 3 | 1a 2a 3a", "replica: 3 | 4a 2a 3a | 1a"),
+    ] {
         let cluster = changing(from, to, "");
         cluster.converge();
         assert_changed(&cluster);

@@ -5,13 +5,14 @@ use std::collections::BTreeSet;
 use super::program;
 use super::state::{VerifyState, comparing_node};
 use crate::desired::sections::verify::VerifySchedule;
-use crate::desired::{Volume, VolumeState, conditions};
+use crate::desired::{Volume, conditions};
 use crate::model::{
     Command, Difference, NodeName, Place, Sentence, Step, Subject, SubjectKind, SubjectState, UnknownReason, Verb,
     VolumeName,
 };
 use crate::observed::PlanContext;
 use crate::plan::planner::{Assessment, Planner};
+use crate::plan::volumes::has_wrong_shape;
 use crate::tools::gluster;
 
 pub(crate) struct VerifyTimers;
@@ -20,8 +21,9 @@ impl Planner for VerifyTimers {
     fn assess(&self, cx: &PlanContext<'_>, found: &mut Assessment) {
         let mut with_program = BTreeSet::new();
         for (name, volume) in &cx.spec.volumes {
+            let is_refused = has_wrong_shape(cx, name, volume);
             for node in cx.spec.nodes.keys() {
-                let timer = VolumeTimer { name, volume, node };
+                let timer = VolumeTimer { name, volume, node, is_refused };
                 let state = VerifyState::observed(cx, name, node);
                 if cx.intent.request.is_none() && timer.assess(state, found) {
                     with_program.insert(node);
@@ -38,6 +40,8 @@ struct VolumeTimer<'a> {
     name: &'a VolumeName,
     volume: &'a Volume,
     node: &'a NodeName,
+    /// Whether the volume cannot get the bricks of the spec.
+    is_refused: bool,
 }
 
 impl VolumeTimer<'_> {
@@ -54,9 +58,7 @@ impl VolumeTimer<'_> {
             }
             (Ok(state), None) if !is_comparing && state.is_stored => {
                 let mut step = self.step(Verb::Remove, "forget the comparisons", program::remove(self.name));
-                // The change of its bricks may be refused.
-                step.requires
-                    .extend((self.volume.state != VolumeState::Absent).then(|| conditions::volume_shaped(self.name)));
+                step.requires.extend(self.is_refused.then(|| conditions::volume_shaped(self.name)));
                 found.add_step(step.because(Difference::ended("verify", "stored")));
             }
             (Ok(state), None) if state.schedule.is_some() => {
