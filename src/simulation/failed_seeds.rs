@@ -36,6 +36,8 @@ pub const INTERFERENCE: &[&[u64]] = &[
     &[83, 390, 768, 819, 1210, 1498, 1636, 1986, 2043, 2100, 2102, 2357],
     // A node cannot reach the only brick that is online, and its mount is outdated.
     &[16231],
+    // The mounts of a node are unknown when TLS is to be turned on.
+    &[15],
 ];
 
 pub const DAMAGED_PACEMAKER: &[&[u64]] = &[

@@ -115,7 +115,13 @@ fn other_mount(cx: &PlanContext<'_>, tls: &ClusterTls) -> Option<Blocked> {
     let on_node = |node: &NodeName| {
         let is_listed =
             |path: &str| cx.spec.mounts.values().any(|it| it.volume_path().as_str() == path && it.is_on(node));
-        let path = cx.query(node, &mount::gluster_mounts()).known()?.keys().find(|path| !is_listed(path))?.clone();
+        let path = match cx.query(node, &mount::gluster_mounts()) {
+            Observed::Known(mounts) => mounts.keys().find(|path| !is_listed(path))?.clone(),
+            Observed::Pending(_) | Observed::Unknown(UnknownReason::NotAsked) => return None,
+            Observed::Unknown(why) => {
+                return Some(Blocked::new(Cause::Unknown, format!("the mounts of {node} are unknown: {why}"), ""));
+            }
+        };
         let because = format!("the mount {path} on {node} is not in the spec, and would lose its connections");
         Some(Blocked::new(Cause::Refused, because, "unmount it, or add it to `mounts`"))
     };
