@@ -337,6 +337,7 @@ impl Roles for ReportRoles {
             &HealthChecks,
             &Proxies,
             &Dependencies,
+            &Rehearsals,
         ],
         reminders: &[&postgresql::Servers, &OtherDatabases, &VolumeAccess],
         notices: &[&Supervisor, &Migrations, &HealthChecks, &Proxies, &OldPrograms, &Dependencies, &RemovedServices],

@@ -13,6 +13,7 @@ use crate::observed::PlanContext;
 use crate::observed::failover::takeover::{Gaps, Takeover};
 use crate::observed::roles::TakeoverCheck;
 use crate::plan::planner::{Assessment, Planner};
+use crate::report::roles::Problems;
 use crate::tools::node::installation::{Installation, OwnFile};
 use crate::tools::node::runtime::agent_launcher;
 use crate::tools::{error_message, node, rows};
@@ -56,6 +57,15 @@ impl Planner for Rehearsals {
         for name in supervisor::nodes(cx) {
             INSTALLATION.assess_files(cx, name, found);
         }
+    }
+}
+
+/// No takeover is checked on the active node, so a loss there would show only after the service has moved.
+impl Problems for Rehearsals {
+    fn problems(&self, cx: &PlanContext<'_>) -> Vec<String> {
+        let is_missing = |name: &NodeName| cx.query(name, &node::text_of(PROGRAM)).known().is_some_and(Option::is_none);
+        let nodes = supervisor::nodes(cx).into_iter().filter(|name| rehearses(cx, name) && is_missing(name));
+        nodes.map(|name| format!("{name} lacks {PROGRAM}: run {}", cx.suggest(Next::Apply))).collect()
     }
 }
 
