@@ -49,8 +49,7 @@ pub fn query_filesystems(world: &mut World, at: &NodeName, _: &Call<'_>) -> Outp
     let (size, free) = node.filesystem("/").map_or((0, 0), |root| (root.size_kb, root.free_kb));
     let inodes = if node.host.root_fault == Some(RootFault::NoInodes) { 0 } else { 1_900_000 };
     let access = if node.host.root_fault == Some(RootFault::ReadOnly) { "ro" } else { "rw" };
-    let tmp = if free < 1024 || inodes == 0 { "full\t/tmp\n" } else { "" };
-    printed(format!("{tmp}system\t/\t{size}\t{free}\t{inodes}\t{access}\n"))
+    printed(format!("system\t/\t{size}\t{free}\t{inodes}\t{access}\n"))
 }
 
 /// Simulates the script `query-durability PATH...`, which prints the file system of each brick.
